@@ -6,8 +6,8 @@ use std::rc::Rc;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use wrack_sim::FlowContext;
 use wrack_sim::node::Payload;
-use wrack_sim::{FlowContext, flaw};
 
 use crate::{Lock, Locked, MILLISECOND, Node};
 
@@ -50,7 +50,9 @@ impl<'a, S: State> Durable<'a, S> {
 
     /// The same with records that the node has read itself.
     pub fn of(node: &'a Node, mut state: S, records: Vec<S::Record>) -> Self {
-        flaw::unmarked(|| records.into_iter().for_each(|record| drop(state.apply(record, node))));
+        for record in records {
+            state.apply(record, node);
+        }
         Self { node, state: RefCell::new(state), lock: Lock::default(), failpoint: None }
     }
 

@@ -150,10 +150,7 @@ async fn api(node: &Node, Rules { variant, .. }: Rules) {
                 _ => token.secret >= secret,
             };
             let is_alive = node.wall() < token.issued_ns + life_ns;
-            let answer = directory.is_within(node, age_ns).then_some(is_accepted && is_alive);
-            let is_unsafe = || token.secret < secret || !directory.is_within(node, SECOND);
-            node.mark_flaw_if(&request, || answer == Some(true) && is_unsafe());
-            Some(answer)
+            Some(directory.is_within(node, age_ns).then_some(is_accepted && is_alive))
         }),
     );
 }

@@ -71,7 +71,6 @@ async fn store(node: &Node, rules: Rules) {
         node.serve(async |request| {
             let reply = database.execute(Arc::clone(&request)).await?;
             if rules.variant == Variant::AsyncAudit && !is_read(&request.function) {
-                node.mark_flaw(&request);
                 node.tell(TRAIL, &Log { request });
             }
             Some(reply)
@@ -130,7 +129,6 @@ async fn trail(node: &Node, rules: Rules) {
         Some(())
     };
     let fetch = async || {
-        node.mark_flaw_if((), || rules.variant == Variant::AsyncAudit);
         let after = (rules.variant != Variant::AsyncAudit).then_some(trail.get().position)?;
         let batch = node.insist(STORE, Feed { after }).await;
         (batch.version > after).then_some(())?;
@@ -143,10 +141,7 @@ async fn trail(node: &Node, rules: Rules) {
         let is_old = |ns: &u64| ns.saturating_add(retention_ns.max(hold_ns)) <= node.now();
         let old = trail.get().written_ns.partition_point(is_old);
         (old > trail.get().purged).then_some(())?;
-        node.mark_flaw_if((), || rules.variant == Variant::EarlyRotation);
-        trail.write(Step::Purge(old)).await?;
-        node.mark_flaw_if((), || rules.variant == Variant::EarlyRotation);
-        Some(())
+        trail.write(Step::Purge(old)).await
     };
     join!(
         node.every(20 * MILLISECOND, fetch),

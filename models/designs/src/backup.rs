@@ -117,7 +117,6 @@ impl State for Volume {
 /// Reads the disk, and completes it from the archive.
 async fn boot(node: &Node, variant: Variant) -> Durable<'_, Volume> {
     let is_damaged = node.recover::<<Volume as State>::Record>().torn;
-    node.mark_flaw_if((), || variant == Variant::NoChecksum && is_damaged);
     let volume = match variant {
         Variant::NoChecksum => Durable::of(
             node,
@@ -131,16 +130,13 @@ async fn boot(node: &Node, variant: Variant) -> Durable<'_, Volume> {
     if variant == Variant::NoLogReplay && node.id() == node.all(PODS)[0]
         || variant == Variant::RepairBadCopy && is_damaged
     {
-        node.mark_flaw(());
         node.insist(ARCHIVE, Rewind { length }).await;
     }
     let missing = node.insist(ARCHIVE, Archive { length, command: None }).await;
     node.log(|| format!("replaying {} records from the archive", missing.len()));
     if !missing.is_empty() {
         node.sometimes("a pod replays the archive");
-        node.mark_flaw_if((), || variant == Variant::NoDedupeRestore);
         volume.write((missing, variant != Variant::NoDedupeRestore)).await;
-        node.mark_flaw_if((), || variant == Variant::NoDedupeRestore);
     }
     volume
 }
@@ -229,14 +225,11 @@ async fn archive(node: &Node, rules: Rules) {
     let append = async |Archive { mut length, command }, _| {
         let turn = log.turn().await;
         let end = log.get().commands.len();
-        let is_flawed = rules.variant == Variant::TwoPodsOneId && length < end;
-        node.mark_flaw_if((), || is_flawed);
         if length > end || rules.variant == Variant::TwoPodsOneId {
             length = end;
         }
         if let Some(command) = command.filter(|_| length == end) {
             turn.write(Step::Append(command)).await?;
-            node.mark_flaw_if((), || is_flawed);
             node.failpoint("archive.stored");
         }
         Some(log.get().commands[length..].to_vec())
@@ -250,11 +243,7 @@ async fn archive(node: &Node, rules: Rules) {
                     log.get().commands.len()
                 )
             });
-            let is_flawed = length < log.get().commands.len();
-            node.mark_flaw_if((), || is_flawed);
-            log.write(Step::Rewind(length)).await?;
-            node.mark_flaw_if((), || is_flawed);
-            Some(())
+            log.write(Step::Rewind(length)).await
         })
     );
 }

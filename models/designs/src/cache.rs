@@ -213,7 +213,6 @@ async fn database(node: &Node, rules: Rules) {
     // Announcements are derived from the log, so a crash loses none.
     let announced = RefCell::new(announcements(&authority.get(), rules));
     let announce = |change: Change| {
-        node.mark_flaw_if(&change.key, || rules.variant == Variant::NoInvalidation);
         if rules.announces(&change) {
             announced.borrow_mut().push(change.clone());
             let invalidation = Invalidation { number: announced.borrow().len(), change };
@@ -233,14 +232,12 @@ async fn database(node: &Node, rules: Rules) {
                 return Some(authority.get().row(&key).version);
             }
             if announces_early {
-                node.mark_flaw(&request);
                 // The new version is unknown yet, so the current one is announced.
                 announce(Change { key: key.clone(), version: authority.get().version() });
             }
             node.failpoint("database.received");
             let version = authority.write(request).await??.version?;
             node.failpoint("database.committed");
-            node.mark_flaw_if(&key, || announces_early);
             if !announces_early {
                 announce(Change { key, version });
             }

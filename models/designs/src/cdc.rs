@@ -108,9 +108,6 @@ async fn source(node: &Node, rules: Rules) {
                     pair[0].request.clone().filter(|_| pair[0].key != NUMBER)?,
                 ))
             });
-            node.mark_flaws(|| {
-                numbered.clone().filter(|(number, _)| *number <= above).map(|(_, row)| row)
-            });
             rows.borrow_mut().extend(numbered);
             indexed.set(batch.version);
         }
@@ -135,7 +132,6 @@ async fn source(node: &Node, rules: Rules) {
                 transaction = transaction.write(NUMBER, sequence.get());
             }
             if rules.variant == Variant::UncommittedTrigger {
-                node.mark_flaw(&request);
                 node.tell(BROKER, &Publish { events: vec![request] });
             }
             node.sleep(node.random(|stream| stream.below(rules.work + 1))).await;
@@ -158,9 +154,7 @@ impl State for Position {
 async fn connector(node: &Node, rules: Rules) {
     let position = match rules.variant {
         Variant::PositionLost => {
-            node.mark_flaw(());
             let end = node.insist(SOURCE, End {}).await;
-            node.mark_flaw_if((), || end > 0);
             Durable::of(node, Position(end), Vec::new())
         }
         _ => Durable::recover(node, Position(0)),
@@ -170,7 +164,6 @@ async fn connector(node: &Node, rules: Rules) {
         let (events, next): (Vec<_>, _) = if rules.variant == Variant::LateCommitSkipped {
             let rows = node.insist(SOURCE, Poll { above: after }).await;
             let last = *rows.keys().next_back()?;
-            node.mark_flaw_if((), || last - after > rows.len() as u64);
             (rows.into_values().collect(), last)
         } else {
             let batch = node.insist(SOURCE, Feed { after }).await;
@@ -201,7 +194,6 @@ impl State for Sink {
         for event in events {
             let is_new = self.seen.insert(event.idempotency);
             if is_new || !self.skips_duplicates {
-                node.mark_flaw_if(&event, || !is_new);
                 self.applied += 1;
                 node.effect(event.tag, &event.key, &event.argument, self.applied);
                 database::taken(node, event.tag);

@@ -130,7 +130,6 @@ async fn view(node: &Node, Rules { variant }: Rules) {
     let amount = |change: Change| {
         let has_expired =
             variant == Variant::ClockInHandler && node.wall() > change.committed_ns + EXPIRES_NS;
-        node.mark_flaw_if(&change.key, || has_expired);
         Some((change.key, change.request?.argument.as_integer().filter(|_| !has_expired)?))
     };
     let fold = async || {
@@ -142,13 +141,11 @@ async fn view(node: &Node, Rules { variant }: Rules) {
         (position.get() == after && batch.version > after).then_some(())?;
         let behind =
             if variant == Variant::SparseCheckpoint { batch.version % CHECKPOINT } else { 0 };
-        node.mark_flaw_if((), || behind > 0);
         turn.write(Step::Folded(
             batch.changes.into_iter().filter_map(amount).collect(),
             batch.version - behind,
         ))
         .await?;
-        node.mark_flaw_if((), || behind > 0);
         position.set(batch.version);
         is_rebuilding.update(|was| was && !batch.is_last);
         node.failpoint("view.folded");
@@ -157,9 +154,7 @@ async fn view(node: &Node, Rules { variant }: Rules) {
     let rebuild = async |_| {
         node.touched("replay", position.get());
         let turn = view.turn().await;
-        node.mark_flaw_if((), || variant == Variant::EffectsOnReplay);
         if turn.write(Step::Reset(variant == Variant::EffectsOnReplay)).await.is_some() {
-            node.mark_flaw_if((), || variant == Variant::EffectsOnReplay);
             position.set(0);
             is_rebuilding.set(true);
         }
@@ -177,7 +172,6 @@ async fn view(node: &Node, Rules { variant }: Rules) {
             let is_ready =
                 || position.get() >= last || variant == Variant::EarlyServe && is_rebuilding.get();
             node.within(SECOND, node.until(is_ready)).await?;
-            node.mark_flaw_if(&request, || position.get() < last);
             Some(Reply::Ok(view.get().balances.get(&request.key).copied().unwrap_or(0).into()))
         }),
     );
@@ -188,7 +182,6 @@ async fn mail(node: &Node, view: &Durable<'_, View>) -> Option<()> {
     let (after, run) = (view.get().mailed, view.get().mail_runs);
     let batch = node.insist(STORE, Feed { after }).await;
     (batch.version > after).then_some(())?;
-    node.mark_flaws(|| batch.changes.iter().filter(|_| run > 0).map(|change| &change.request));
     let keyed =
         |change: Change| Some((format!("{run}.{}", change.row.version).into(), change.request?));
     node.insist(MAIL, Perform { commands: batch.changes.into_iter().filter_map(keyed).collect() })

@@ -304,9 +304,6 @@ async fn watch(node: &Node, rules: Rules, Term { primary, epoch }: Term, report_
             answered_ns = node.now();
         }
         let report = Report { epoch, due_ns: *report_due_ns };
-        node.mark_flaw_if((), || {
-            reader == primary && rules.report > 0 && node.now() >= report.due_ns
-        });
         if rules.report > 0
             && node.now() >= report.due_ns
             && node.call_within(node.timeout_ns(ANSWER_NS), reader, report).await.is_some()

@@ -110,8 +110,6 @@ async fn app(node: &Node, Rules { variant, .. }: Rules) {
             Variant::NoVersion => row.version <= version.get() + 1,
         };
         if is_wanted {
-            node.mark_flaw_if((), || row.version > version.get() + 1);
-            node.mark_flaw_if(&key, || row.version <= version.get());
             node.log(|| {
                 format!(
                     "applied version {} after version {}: {key} = {}",
@@ -134,7 +132,6 @@ async fn app(node: &Node, Rules { variant, .. }: Rules) {
                 version.get()
             )
         });
-        node.mark_flaw_if((), || head > version.get() && variant == Variant::NoResync);
         if head > version.get() && variant != Variant::NoResync {
             let (scanned, all) = node.insist(STORE, Scan {}).await;
             if scanned > version.get() {

@@ -96,9 +96,7 @@ async fn hub(node: &Node, rules: Rules) {
             let all = rows
                 .into_iter()
                 .fold(Transaction::default(), |all, (key, row)| all.write(key, row.value));
-            node.mark_flaw(());
             database.commit(all).await;
-            node.mark_flaw(());
         }
         Some((version < database.version()).then(desired))
     };
@@ -135,10 +133,7 @@ async fn device(node: &Node, rules: Rules) {
             node.sometimes("an old configuration arrives");
         }
         if version > stored.get().version || rules.variant == Variant::Unversioned {
-            let is_flawed = version < stored.get().version;
-            node.mark_flaw_if((), || is_flawed);
             turn.write(desired).await?;
-            node.mark_flaw_if((), || is_flawed);
             note();
         }
         Some(version)

@@ -267,7 +267,6 @@ impl Region<'_> {
             return Some(Reply::Fail("an order needs a positive number".into()));
         }
         let is_checked = self.rules.variant == Variant::ReplicaCheck && pieces(&order) <= left;
-        self.node.mark_flaw_if(&order, || is_checked && owner != self.node.id());
         let reserve = Reserve { order, is_checked };
         let is_sold = match owner == self.node.id() {
             true => self.sell(reserve).await?,
@@ -305,11 +304,7 @@ impl Region<'_> {
             // The task of the first attempt answers the client, unless the region has restarted since.
             node.within(self.rules.hold, node.until(|| stage() != Some(Stage::Reserved))).await?;
         } else if is_checked || pieces(&order) <= self.left(&order.key) {
-            let is_flawed =
-                pieces(&order) > self.left(&order.key) || self.home(&order.key) != node.id();
-            node.mark_flaw_if(&order, || is_flawed);
             turn.write(step(Stage::Reserved)).await?;
-            node.mark_flaw_if(&order, || is_flawed);
             drop(turn);
             node.failpoint("region.reserved");
             self.settle(&order).await;
@@ -333,9 +328,7 @@ impl Region<'_> {
         let is_paid = match in_time {
             Some(is_paid) => is_paid,
             None if self.rules.variant == Variant::UnsafeExpiry => {
-                node.mark_flaw(order);
                 self.orders.insist(step(Stage::Refused)).await;
-                node.mark_flaw(order);
                 payment.await
             }
             None => node.insist_every(TICK_NS, PAYMENTS, Void { order: Arc::clone(order) }).await,

@@ -198,7 +198,6 @@ async fn operator(node: &Node, rules: Rules) {
             node.share(identities, WORKERS, async |identity| this.reconcile(identity).await).await;
         }),
         node.every(300 * MILLISECOND, async || {
-            node.mark_flaw_if((), || is_active() && rules.variant == Variant::NoGc);
             if is_active() && rules.variant != Variant::NoGc {
                 this.collect().await;
             }
@@ -257,7 +256,6 @@ impl Controller<'_> {
             false => self.commit(while_it_exists.clone().write(finalizer.clone(), true)).await,
         };
         let is_late = self.variant == Variant::LateFinalizer;
-        self.node.mark_flaw_if(&identity, || is_late && !self.has("finalizer", &identity));
         if !is_late {
             add_finalizer().await?;
         }
@@ -266,7 +264,6 @@ impl Controller<'_> {
             .log(|| format!("the cloud returned machine {machine} for {identity}; labelling it"));
         self.node.failpoint("operator.created");
         if is_late {
-            self.node.mark_flaw_if(&identity, || !self.has("finalizer", &identity));
             add_finalizer().await?;
         }
         self.node.call(CLOUD, Label { machine, owner: identity.clone() }).await?;
@@ -291,7 +288,6 @@ impl Controller<'_> {
             Variant::TwoOperators => self.node.id().0.into(),
             _ => 0,
         };
-        self.node.mark_flaw_if(identity, || salt != 0);
         let token = SmolStr::from(format!("{identity} {salt}"));
         self.node.log(|| {
             format!("creating a machine for {identity} with the idempotency token \"{token}\"")

@@ -180,7 +180,6 @@ async fn modify(
     // The value that was read may be stale by now.
     node.failpoint("service.before_put");
     let is_conditional = variant == Variant::Reference;
-    node.mark_flaw_if(&request, || !is_conditional);
     node.call_within(STORE_NS, STORE, Put { request, base, is_conditional, cell, applied }).await
 }
 
@@ -272,10 +271,7 @@ impl Store<'_> {
             other => return Some(other),
         }
         let (operation, reply) = (put.request.tag.operation(), put.applied.reply.clone());
-        let tag = put.request.tag;
-        self.node.mark_flaw_if(tag, || base != found);
         turn.write(put).await?;
-        self.node.mark_flaw_if(tag, || base != found);
         self.node.failpoint("store.written");
         self.node.note(Fact::Compared { operation, base, found, accepted: true });
         self.node.note(Fact::Acknowledged { operation });

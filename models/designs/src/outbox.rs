@@ -293,15 +293,10 @@ impl Orders {
         let mut events = Vec::new();
         for number in Vec::from_iter(outbox.due(now_ns).take(self.rules.batch)) {
             let row = outbox.event_mut(number).expect("a row that is due is in the outbox");
-            let is_taken = row.holder.replace(relay).is_some();
-            node.mark_flaw_if(&row.event.order, || {
-                is_taken && self.rules.variant == Variant::UnclaimedRelays
-            });
+            row.holder = Some(relay);
             let claim = outbox.deliver(number, now_ns.saturating_add(lease_ns));
             events.extend(claim.map(|claim| claim.event.event));
         }
-        let locked_for_ever = outbox.iter().filter(|(_, row)| row.due_ns == u64::MAX);
-        node.mark_flaws(|| locked_for_ever.map(|(_, row)| &row.event.event.order));
         events
     }
 
@@ -405,7 +400,6 @@ async fn orders(node: &Node, rules: Rules) {
             let place = if has_outbox {
                 Transaction::Place { order: request, placed_ns: node.wall() }
             } else {
-                node.mark_flaw(&request);
                 Transaction::PlaceWithoutRow { order: request, placed_ns: node.wall() }
             };
             if let Some(event) = store.write(place).await? {
@@ -418,7 +412,6 @@ async fn orders(node: &Node, rules: Rules) {
                 });
                 node.failpoint("outbox.committed_before_publish");
                 if !has_outbox {
-                    node.mark_flaw(&event.order);
                     node.log(|| format!("sent the event of order {} to the broker", event.row));
                     node.tell(BROKER, &Publish { events: vec![event] });
                 }

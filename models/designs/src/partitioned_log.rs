@@ -40,7 +40,7 @@ use wrack_design_kit::{
 use wrack_history::catalogue::NamedDoc;
 use wrack_history::{Fact, SmolStr};
 use wrack_sim::chance::Digest;
-use wrack_sim::{NodeId, Reply, Request, Tag};
+use wrack_sim::{NodeId, Reply, Request};
 
 design! {
     /// The partitioned log as a design.
@@ -176,7 +176,6 @@ async fn service(node: &Node, rules: Rules) {
             _ => Digest::of(&request.key),
         };
         let partition = (hash % rules.partitions as u64) as usize;
-        node.mark_flaw_if(&request, || rules.variant == Variant::RandomPartition);
         node.tell(LOG, &Append { partition, event: request });
         None
     })
@@ -214,12 +213,6 @@ impl Topic {
         let Partition { committed, events } = &self.partitions[partition];
         let old = events.partition_point(|(_, arrived_ns)| *arrived_ns <= until_ns);
         (old > 0).then_some(Commit { partition, offset: committed + old })
-    }
-
-    /// The events that this commit removes.
-    fn tags_until(&self, commit: &Commit) -> Vec<Tag> {
-        let Partition { committed, events } = &self.partitions[commit.partition];
-        events.iter().take(commit.offset - committed).map(|(event, _)| event.tag).collect()
     }
 }
 
@@ -292,7 +285,6 @@ async fn log(node: &Node, rules: Rules) {
         if rules.variant == Variant::ShortRetention {
             let expiry = topic.get().expiry(partition, node.now().saturating_sub(rules.retention));
             if let Some(commit) = expiry {
-                node.mark_flaws(|| topic.get().tags_until(&commit));
                 topic.write_unsynced(Record::Committed(commit));
             }
         }
@@ -324,13 +316,9 @@ async fn consumer(node: &Node, rules: Rules) {
             let commit =
                 Commit { partition: batch.partition, offset: batch.after + batch.events.len() };
             if rules.variant == Variant::CommitFirst {
-                let events = batch.events.clone();
-                node.mark_flaws(|| &events);
                 node.call(LOG, commit).await;
                 node.failpoint("consumer.halfway");
-                if node.call(DATABASE, Apply { batch }).await.is_none() {
-                    node.mark_flaws(|| &events);
-                }
+                node.call(DATABASE, Apply { batch }).await;
             } else if node.call(DATABASE, Apply { batch }).await.is_some() {
                 node.failpoint("consumer.halfway");
                 node.call(LOG, commit).await;
@@ -359,13 +347,6 @@ impl Rows {
     fn recognised(&self, batch: &Batch) -> usize {
         if self.recognises_duplicates { self.applied(batch) } else { 0 }
     }
-
-    /// Marks the events that it is going to apply again.
-    fn mark_duplicates(&self, batch: &Batch, node: &Node) {
-        node.mark_flaws(|| {
-            batch.events.iter().take(self.applied(batch)).skip(self.recognised(batch))
-        });
-    }
 }
 
 impl State for Rows {
@@ -373,7 +354,6 @@ impl State for Rows {
     type Outcome = ();
 
     fn apply(&mut self, batch: Batch, node: &Node) {
-        self.mark_duplicates(&batch, node);
         for (offset, event) in (batch.after + 1..).zip(&batch.events).skip(self.recognised(&batch))
         {
             self.offsets.insert(batch.partition, offset);
@@ -389,7 +369,6 @@ async fn database(node: &Node, rules: Rules) {
     let rows = GroupCommit::recover(node, new).with_failpoint("database.appended");
     join!(
         node.on(async |Apply { batch }, _| {
-            rows.get().mark_duplicates(&batch, node);
             let recognised = rows.get().recognised(&batch);
             if recognised > 0 {
                 node.sometimes("an event comes again and is recognised");

@@ -247,7 +247,6 @@ impl Member<'_> {
     async fn vote(&self, from: NodeId, record: Vote) -> Option<Option<Proposal>> {
         let key = record.key.clone();
         let outcome = if self.rules.variant == Variant::AmnesiacAcceptor {
-            self.node.mark_flaw(&key);
             self.acceptor.apply_in_memory(record)
         } else {
             self.acceptor.write(record).await.inspect(|_| self.node.failpoint("acceptor.synced"))?
@@ -306,12 +305,7 @@ impl Member<'_> {
         let others = self.majority(key, ballot, Prepare { key: key.clone(), ballot }).await?;
         let mut found = own.into_iter().chain(others.into_iter().flatten());
         let base = match self.rules.variant {
-            Variant::IgnoreHighest => {
-                let first = found.next();
-                let ballot = first.as_ref().map(|proposal| proposal.ballot);
-                node.mark_flaw_if(key, || found.any(|other| Some(other.ballot) > ballot));
-                first
-            }
+            Variant::IgnoreHighest => found.next(),
             _ => found.max_by_key(|proposal| proposal.ballot),
         };
         let mut state = base.map(|proposal| proposal.state).unwrap_or_default();

@@ -213,14 +213,6 @@ impl Charges {
             .then_some(number)
     }
 
-    /// How many charges have the idempotency key of this request.
-    fn attempts_of(&self, request: &Request) -> usize {
-        self.payments
-            .values()
-            .filter(|payment| payment.charge.idempotency == request.idempotency)
-            .count()
-    }
-
     fn remember(&mut self, number: usize) {
         self.keys.extend(self.key(&self.charge(number)).map(|key| (key, number)));
     }
@@ -280,16 +272,12 @@ async fn service(node: &Node, rules: Rules) {
             return Some(Reply::Ok(log.get().paid.get(&request.key).copied().unwrap_or(0).into()));
         }
         let known = log.get().recognise(&request, node.wall());
-        node.mark_flaw_if(&request, || known.is_some() != (log.get().attempts_of(&request) > 0));
-        let omits_key = rules.variant == Variant::KeyElsewhere;
         let number = match known {
             Some(number) if !log.get().uncaptured.contains(&number) => return Some(DONE),
             Some(number) => number,
             None => {
                 node.failpoint("payments.received");
-                node.mark_flaw_if(&request, || omits_key);
                 let number = log.write(Step::Started(Arc::clone(&request), node.wall())).await??;
-                node.mark_flaw_if(&request, || omits_key || log.get().attempts_of(&request) > 1);
                 node.failpoint("payments.started_before_capture");
                 number
             }
@@ -303,7 +291,6 @@ async fn service(node: &Node, rules: Rules) {
         log.write(Step::Captured(number)).await??;
         node.failpoint("payments.captured");
         if rules.variant == Variant::KeyElsewhere {
-            node.mark_flaw(log.get().charge(number));
             log.write(Step::Key(number)).await?;
         }
         for request in waiting.borrow_mut().remove(&number).unwrap_or_default() {
@@ -320,9 +307,6 @@ async fn service(node: &Node, rules: Rules) {
     let oldest = Cell::new([None; 2]);
     let reconcile = async || {
         let Charges { uncaptured, unposted, .. } = &*log.get();
-        if rules.variant == Variant::NoReconcile {
-            node.mark_flaws(|| uncaptured.union(unposted).map(|number| log.get().charge(*number)));
-        }
         if rules.variant != Variant::NoReconcile && uncaptured.len() + unposted.len() > 0 {
             node.sometimes("a charge is found unfinished by the reconciler");
             // While the oldest charge is stuck, so are the others. Repeating them all would be a storm of retries.

@@ -352,29 +352,6 @@ impl Replica<'_> {
         }
     }
 
-    /// Whether only a broken variant would say this word now.
-    fn is_flawed(&self, view: usize, word: &Word) -> bool {
-        let quorum = Rules { variant: Variant::Reference, ..self.rules }.quorum();
-        let lacks_votes = |phase, batch: &Batch| {
-            let is_vote = |word: &&Word| matches!(word, Word::Prepare(voted) | Word::Commit(voted) if voted.digest == batch.digest);
-            self.words(phase).values().filter(is_vote).count() < quorum
-        };
-        match (self.rules.variant, word) {
-            (Variant::ForgetsPrepared, Word::PrePrepare(..)) => self
-                .words(VIEW_CHANGE)
-                .values()
-                .any(|word| matches!(word, Word::ViewChange(Some(_)))),
-            (Variant::Quorum2f, Word::PrePrepare(..)) => {
-                view > 0 && self.words(VIEW_CHANGE).len() < quorum
-            }
-            (Variant::Quorum2f, Word::Commit(batch)) => lacks_votes(PREPARE, batch),
-            (Variant::Quorum2f, Word::Decided(batch)) => {
-                self.words(DECIDED).is_empty() && lacks_votes(COMMIT, batch)
-            }
-            _ => false,
-        }
-    }
-
     fn hear(&self, Say { slot, view, word }: Say, from: NodeId) {
         let log = &self.promises.get().log;
         if slot >= log.len() {
@@ -422,10 +399,7 @@ impl Replica<'_> {
         let node = self.node;
         node.until(|| self.next().is_some()).await;
         let (view, word) = self.next()?;
-        let is_flawed = self.is_flawed(view, &word);
-        node.mark_flaw_if((), || is_flawed);
         let answers = self.promises.write((view, word.clone())).await?;
-        node.mark_flaw_if((), || is_flawed);
         node.failpoint("replica.promised");
         if matches!(word, Word::Decided(_) | Word::ViewChange(_)) {
             self.since_ns.set(node.now());

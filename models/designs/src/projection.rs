@@ -185,7 +185,6 @@ async fn owner(node: &Node, rules: Rules) {
             node.respond(&request, reply);
         }
         node.failpoint("owner.answered");
-        node.mark_flaw_if(&request, || rules.variant == Variant::Polling);
         if rules.variant != Variant::Polling {
             node.tell(BUS, &Publish { event: event? });
         }
@@ -262,8 +261,6 @@ impl View {
             }
             return self.compare(node);
         }
-        node.mark_flaw_if(event.tag, || event.sequence <= self.applied);
-        node.mark_flaw_if((), || event.sequence > self.applied + 1);
         let mut next = Some(event);
         while let Some(event) = next {
             let lag_ns = node.wall().wrapping_sub(event.wall_ns).cast_signed();
@@ -294,7 +291,6 @@ async fn view(node: &Node, rules: Rules) {
         for wait_ns in node.periods(period_ns) {
             view.borrow_mut().is_comparing = false;
             view.borrow_mut().compare(node);
-            node.mark_flaw_if((), || rules.variant == Variant::Polling);
             node.sleep(wait_ns).await;
         }
     };

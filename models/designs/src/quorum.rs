@@ -200,12 +200,10 @@ impl Member<'_> {
         let (node, key) = (self.node, &request.key);
         let mut found = vec![self.cell(key)];
         found.extend(self.quorum_of(&mut self.call_others(Ask { key: key.clone() })).await?);
-        node.mark_flaw_if(request, || self.rules.variant == Variant::R1W1);
         let newest = found.iter().max_by_key(|cell| cell.stamp)?.clone();
         let (reply, cell) = if !is_read(&request.function) {
             (DONE, self.stamp(request, newest.stamp))
         } else if self.rules.variant == Variant::NoWriteBack {
-            node.mark_flaw_if(request, || found.iter().any(|cell| cell.stamp < newest.stamp));
             return Some(Reply::Ok(newest.value));
         } else {
             if found.iter().any(|cell| cell.stamp < newest.stamp) {
@@ -219,7 +217,6 @@ impl Member<'_> {
         node.failpoint("coordinator.stored");
         let mut confirmations = self.call_others(store);
         self.quorum_of(&mut confirmations).await?;
-        node.mark_flaw_if(request, || self.rules.variant == Variant::R1W1);
         node.respond(request, reply);
         node.within(PHASE_NS, confirmations.next()).await??;
         node.sometimes("an answer comes for a phase that is over");

@@ -38,7 +38,6 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use ::raft::eraftpb::MessageType;
 use ::raft::{CAMPAIGN_ELECTION, RawNode, StateRole};
 use wrack_design_kit::declare::Declared;
 use wrack_history::catalogue::DesignInfo;
@@ -46,7 +45,7 @@ use wrack_history::{Fact, SmolStr, TracedMessage};
 use wrack_sim::{Cluster, Control, Cx, Design, DiskError, Node, NodeId, Request, Wire};
 
 use self::durable::Durable;
-use self::info::{INFO, Rules, Variant};
+use self::info::{INFO, Rules};
 use self::message::Rpc;
 use self::stopping::Stopping;
 use self::store::Store;
@@ -218,8 +217,6 @@ impl Node for Server {
                 if self.is_repeated_read(&message) {
                     return;
                 }
-                let is_read = message.get_msg_type() == MessageType::MsgReadIndex;
-                cx.mark_flaw_if((), || is_read && self.rules.variant == Variant::LeaseReads);
                 self.choose_successor(&message);
                 drop(self.library.step(message));
                 self.draw_timeout(cx);

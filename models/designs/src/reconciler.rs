@@ -115,11 +115,7 @@ async fn index(node: &Node, _: Rules) {
             if !is_newer && !put.overwrites {
                 return Some(());
             }
-            let is_flawed = row(&put.key).version > put.row.version;
-            node.mark_flaw_if(&put.key, || is_flawed);
-            turn.write((put.key.clone(), put.row)).await?;
-            node.mark_flaw_if(&put.key, || is_flawed);
-            Some(())
+            turn.write((put.key.clone(), put.row)).await
         }),
         node.on(async |Adjust { key, by, version }, _| {
             let turn = index.turn().await;
@@ -131,10 +127,7 @@ async fn index(node: &Node, _: Rules) {
                     row(&key).version
                 )
             });
-            node.mark_flaw(&key);
-            turn.write((key.clone(), Row { value, version })).await?;
-            node.mark_flaw(&key);
-            Some(())
+            turn.write((key.clone(), Row { value, version })).await
         }),
     );
 }
@@ -151,7 +144,6 @@ async fn reconciler(node: &Node, rules: Rules) {
     let repair = async |(key, row, found): Difference| {
         node.work(rules.work).await;
         node.log(|| format!("repairing {key}: the source had {} (version {}), and the index had {} (version {})", row.value, row.version, found.value, found.version));
-        node.mark_flaw_if(&key, || rules.variant != Variant::Reference);
         match rules.variant {
             Variant::NonIdempotentRepair => {
                 node.insist(
@@ -173,9 +165,6 @@ async fn reconciler(node: &Node, rules: Rules) {
             if !differences.is_empty() {
                 last.replace(differences.clone());
             }
-            node.mark_flaw_if((), || {
-                rules.variant == Variant::SingleWorker && differences.len() > 1
-            });
             node.share(differences, workers, &repair).await;
             report(node, &mut verified, version).await;
         }),

@@ -71,10 +71,8 @@ async fn region(node: &Node, rules: Rules) {
         others.map(|other| (*other, Mirror::default())).collect();
     let at_home = async |request: Arc<Request>| {
         let waits = rules.variant == Variant::SyncEverywhere && !is_read(&request.function);
-        let tag = request.tag;
         let reply = database.execute(request).await?;
         if waits {
-            node.mark_flaw(tag);
             node.share(copies.keys(), copies.len(), async |other| {
                 node.insist(*other, Confirm {}).await
             })
@@ -87,12 +85,8 @@ async fn region(node: &Node, rules: Rules) {
         let copy = Transaction::default()
             .when(key.clone(), 0)
             .write(key.clone(), copies[&home(key)].row(key).value);
-        node.mark_flaw(&request);
         database.commit(copy).await?;
-        node.mark_flaw(&request);
-        let reply = database.execute(Arc::clone(&request)).await;
-        node.mark_flaw(&request);
-        reply
+        database.execute(request).await
     };
     let count_conflicts = |batch: &Batch| {
         let own = batch

@@ -154,14 +154,10 @@ async fn gateway(node: &Node, Rules { variant, .. }: Rules) {
             (_, Some(token)) => (any, *token),
             (_, None) => return Some(Err(Behind)),
         };
-        node.mark_flaw_if(&request, || {
-            matches!(variant, Variant::RandomReplica | Variant::StickyOnly)
-        });
         node.call_within(PATIENCE_NS, replicas[replica], Read { request, at_least }).await
     };
     node.serve(async |request| {
         let (client, is_read) = (request.client, is_read(&request.function));
-        let tag = request.tag;
         let seen = if is_read && let Ok(seen) = from_replica(Arc::clone(&request)).await? {
             seen
         } else {
@@ -169,12 +165,9 @@ async fn gateway(node: &Node, Rules { variant, .. }: Rules) {
         };
         let mut tokens = tokens.borrow_mut();
         let token = tokens.entry(client).or_default();
-        let is_unchecked = matches!(variant, Variant::RandomReplica | Variant::StickyOnly);
-        node.mark_flaw_if(tag, || is_read && is_unchecked && seen.position < *token);
         if !(is_read && variant == Variant::ForgetsWhatItRead) {
             *token = seen.position.max(*token);
         }
-        node.mark_flaw_if((), || *token < seen.position);
         Some(Reply::Ok(seen.value))
     })
     .await;
@@ -221,7 +214,6 @@ async fn replica(node: &Node, Rules { variant, .. }: Rules) {
                 if variant != Variant::UnorderedReplication {
                     return None;
                 }
-                node.mark_flaw(());
             }
             for (version, write) in (after + 1..).zip(&writes) {
                 if rows.borrow().get(&write.key).is_none_or(|row| row.version < version) {

@@ -162,8 +162,6 @@ async fn backend(node: &Node, rules: Rules) {
             node.sometimes("there is no room for a call");
             node.tell(gateway, &Busy { number: call.number });
         } else {
-            let has_breaker = matches!(rules.variant, Variant::Breaker | Variant::SlowBreaker);
-            node.mark_flaw_if((), || !has_breaker && queue.borrow().len() >= rules.queue);
             queue.borrow_mut().push_back((gateway, call));
         }
         None
@@ -282,7 +280,6 @@ impl Gateway<'_> {
         };
         let now_ns = self.node.now();
         let passes = self.failures.get() < FAILURES || now_ns >= self.called_ns.get() + open_ns;
-        self.node.mark_flaw_if((), || !passes && now_ns >= self.called_ns.get() + PROBE_NS);
         passes.then(|| self.called_ns.set(now_ns))
     }
 
@@ -294,10 +291,6 @@ impl Gateway<'_> {
             return None;
         }
         (attempt < self.rules.attempts).then_some(())?;
-        self.node.mark_flaw_if((), || match self.rules.variant {
-            Variant::BackoffOnly => self.budget.get() < RETRY,
-            variant => variant == Variant::RetriesOnly,
-        });
         self.budget.update(|budget| budget.saturating_sub(RETRY));
         let longest_ns = match self.rules.variant {
             Variant::RetriesOnly => 0,

@@ -199,7 +199,6 @@ async fn orchestrator(node: &Node, rules: Rules) {
     for order in this.undoing() {
         node.sometimes("an orchestrator that comes back continues to cancel");
         if rules.variant == Variant::LossyCompensation {
-            node.mark_flaw(&order);
             this.trips.write_unsynced((order, Phase::Cancelled));
         }
     }
@@ -337,7 +336,6 @@ async fn service(node: &Node, rules: Rules) {
             let before = is_booked(&order);
             if before.is_none() {
                 node.sometimes("a service cancels a step that it does not know");
-                node.mark_flaw_if(&order, || rules.variant == Variant::NonCommutative);
             }
             if before.unwrap_or(rules.variant != Variant::NonCommutative) {
                 write(order, false).await?;

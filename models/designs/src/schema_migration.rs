@@ -145,7 +145,6 @@ async fn router(node: &Node, rules: Rules) {
         let budget = u64::from(1_000_000 - rules.objective) * requests;
         let burns = requests >= SAMPLE && errors * 10_000_000 > BURN_MAX * budget;
         let is_trusted = !has_data && rules.variant == Variant::NoDataIsGood;
-        node.mark_flaw_if((), || is_trusted);
         if (burns || !has_data && !is_trusted) && !is_rolled_back.replace(true) {
             node.sometimes("a release is rolled back");
             node.log(|| "WARN canary analysis failed: rolling the release back".into());
@@ -181,7 +180,6 @@ async fn app(node: &Node, rules: Rules) {
         let stage: Row = stage;
         let refuses_rollback = !stage.value.is_nil() && rules.variant != Variant::EarlyContract;
         let is_new = !is_rolled_back && node.fault("deploy").is_some() || refuses_rollback;
-        node.mark_flaw_if(&request, || !is_new && !stage.value.is_nil());
         if was_new.replace(Some(is_new)) != Some(is_new) {
             node.role(if is_new { NEW_VERSION_ROLE } else { "version-1" }, 0);
             if refuses_rollback && node.control("deploy").is_none() {
@@ -230,10 +228,8 @@ async fn execute(
         (true, _) => (euros, 1, Some(cents)),
     };
     let version = if is_new { 2 } else { 1 };
-    let is_flawed = if is_new { variant == Variant::InPlace } else { !stage.value.is_nil() };
     if is_read(&request.function) {
         let rows = node.call(DATABASE, Read { keys: vec![STAGE.into(), column.clone()] }).await?;
-        node.mark_flaw_if(&request, || is_flawed);
         let price = scaled(&rows[1].value, (1, factor));
         node.log(|| {
             format!(
@@ -247,15 +243,11 @@ async fn execute(
     node.log(|| {
         format!("version {version} stored the price {} as {column} = {value}", request.argument)
     });
-    let tag = request.tag;
-    node.mark_flaw_if(tag, || is_flawed);
     let mut transaction =
         Transaction::answering(request, DONE).when(STAGE, stage.version).write(column, value);
     match other {
         Some(cents) if variant == Variant::DualWriteUnordered => {
-            node.mark_flaw(tag);
             let reply = node.call(DATABASE, Commit { transaction }).await?;
-            node.mark_flaw(tag);
             node.tell(
                 DATABASE,
                 &Commit { transaction: Transaction::default().write(cents, in_cents) },
@@ -323,7 +315,6 @@ async fn migrate(node: &Node, rules: Rules) {
         let missing = old.iter().filter(|([_, cents], row)| {
             rows.get(cents).is_none_or(|new| new.version < row.version)
         });
-        let mut has_skipped = false;
         for batch in missing.collect::<Vec<_>>().chunks(BATCH) {
             let copy = batch.iter().fold(next.clone(), |copy, ([euros, cents], row)| {
                 copy.when(euros.clone(), row.version)
@@ -332,10 +323,7 @@ async fn migrate(node: &Node, rules: Rules) {
             let is_copied = !fails(node) && commit(copy).await.is_some();
             node.failpoint("migrator.copied");
             (is_copied || rules.variant == Variant::NoCheckpoint).then_some(())?;
-            node.mark_flaw_if((), || !is_copied);
-            has_skipped |= !is_copied;
         }
-        node.mark_flaw_if((), || has_skipped || rules.variant == Variant::EarlyContract);
         let contract =
             old.iter().fold(next, |all, ([euros, _], _)| all.write(euros.clone(), Value::Nil));
         commit(contract.write(STAGE, CONTRACTED)).await.inspect(|_| {

@@ -98,7 +98,6 @@ async fn instance(node: &Node, Rules { variant, idle, .. }: Rules) {
         let row = node.call(STORE, Read { keys: vec![key.clone()] }).await?.pop()?;
         node.failpoint("instance.working");
         let sum = row.value.as_integer().unwrap_or(0) + request.argument.as_integer()?;
-        node.mark_flaw(&request);
         commit(Transaction::answering(request, Reply::Ok(sum.into())).write(key, sum)).await
     };
     let invoke = async |Invoke { request }, _| {
@@ -114,10 +113,7 @@ async fn instance(node: &Node, Rules { variant, idle, .. }: Rules) {
         let reply = match (variant, warm) {
             (Variant::ThawedLease, _) if !lease.is_held(node) => None,
             (Variant::ThawedLease, _) if !reads => read_and_write(request).await?,
-            (Variant::WarmGlobal, Some(reply)) if reads => {
-                node.mark_flaw(&request);
-                reply
-            }
+            (Variant::WarmGlobal, Some(reply)) if reads => reply,
             _ => commit(Transaction::of(request)).await?,
         };
         global.borrow_mut().insert(key, reply.clone());

@@ -79,11 +79,9 @@ async fn web(node: &Node, rules: Rules) {
             copies.borrow().get(&request.key).cloned().filter(|_| is_read(&request.function));
         match (rules.variant, copy) {
             (Variant::StickyMemory, _) => {
-                node.mark_flaw(&request);
                 return Some(memory.borrow_mut().execute(&request)?.reply);
             }
             (Variant::StickyOnly, Some(copy)) => {
-                node.mark_flaw(&request);
                 return Some(Reply::Ok(copy));
             }
             _ => {}

@@ -254,20 +254,10 @@ impl State for Slots {
         match record {
             Record::Command { slot, request } => self.data[slot].execute(&request, node),
             Record::Copied(Backfill { slot, values }) => match self.variant {
-                Variant::BackfillOverwrites => {
-                    let own = &mut self.data[slot].values;
-                    let is_older = |key: &&SmolStr| {
-                        own.get(*key).is_some_and(|old| old.version > values[*key].version)
-                    };
-                    node.mark_flaws(|| values.keys().filter(is_older));
-                    own.extend(values);
-                }
+                Variant::BackfillOverwrites => self.data[slot].values.extend(values),
                 _ => self.data[slot].merge(values),
             },
-            Record::Leaving { slot, copied } => {
-                node.mark_flaw_if((), || self.variant == Variant::RetriesLeftBehind);
-                self.leave(slot, copied);
-            }
+            Record::Leaving { slot, copied } => self.leave(slot, copied),
             Record::Taken(Hand { slot, epoch, data: new }) => {
                 let data = &mut self.data[slot];
                 data.merge(new.values);
@@ -371,13 +361,10 @@ impl<'a> Shard<'a> {
             node.tell(owner.node, &Forward { request: Arc::clone(request) });
             return None;
         }
-        let is_flawed = is_leaving() || owner.node != node.id();
-        node.mark_flaw_if(request, || is_flawed);
         let is_new =
             self.slots.get().data[slot].sessions.recall(request.idempotency) == Recall::New;
         if is_new && !is_read(&request.function) {
             turn.write(Record::Command { slot, request: Arc::clone(request) }).await?;
-            node.mark_flaw_if(request, || is_flawed);
             self.note_accepted(slot, owner.epoch);
             node.note(Fact::Acknowledged { operation: request.tag.operation() });
             node.failpoint("shard.accepted");

@@ -224,7 +224,6 @@ impl Attempt<'_> {
         let may_reuse = only_reads && rules.variant == Variant::CachedSnapshot;
         let snapshot = match cached.get() {
             Some(last) if may_reuse && node.now() - last.received_ns < rules.cached => {
-                node.mark_flaw(self.request);
                 last.snapshot
             }
             _ => match node.call_within(STORE_NS, STORE, Begin { request: request() }).await? {
@@ -344,12 +343,7 @@ async fn store(node: &Node, Rules { variant, .. }: Rules) {
                 return Some(refusal);
             }
             let (operation, reply) = (commit.request.tag.operation(), commit.execution.reply());
-            let tag = commit.request.tag;
-            let is_flawed = variant != Variant::Reference
-                && versions.get().has_conflict(&commit, Variant::Reference);
-            node.mark_flaw_if(tag, || is_flawed);
             turn.write(commit).await?;
-            node.mark_flaw_if(tag, || is_flawed);
             node.failpoint("store.committed");
             node.note(Fact::Acknowledged { operation });
             Some(Answer::Done(reply))

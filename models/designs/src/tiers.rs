@@ -84,7 +84,6 @@ async fn replica(node: &Node, rules: Rules) {
         copy.replicate(node, PRIMARY),
         node.on(async |ReadRecent { key }, _| {
             let answers = copy.is_within(node, age_ns);
-            node.mark_flaw_if(&key, || answers && !copy.is_within(node, RECENT_NS));
             Some(answers.then(|| copy.row(&key)))
         }),
     );
@@ -112,11 +111,6 @@ async fn app(node: &Node, rules: Rules) {
     };
     node.serve(async |request: Arc<Request>| {
         let route = (request.function.as_str(), rules.variant);
-        let is_flawed = matches!(
-            route,
-            ("read-bounded", Variant::CacheForAll) | ("read", Variant::T1OnReplica)
-        );
-        node.mark_flaw_if(&request, || is_flawed);
         let row = match route {
             ("read-cached", _) | ("read-bounded", Variant::CacheForAll) => cached(&request).await,
             ("read-bounded", _) | ("read", Variant::T1OnReplica) => bounded(&request.key).await,
@@ -127,7 +121,6 @@ async fn app(node: &Node, rules: Rules) {
                     .await?;
             }
         };
-        node.mark_flaw_if(&request, || is_flawed);
         Some(Reply::Ok(row?.value))
     })
     .await;

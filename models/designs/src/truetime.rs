@@ -99,22 +99,14 @@ async fn gateway(node: &Node, Rules { variant, epsilon, .. }: Rules) {
         let epsilon = stated.and_then(|stated| stated.duration("error")).unwrap_or(0).max(epsilon);
         (node.wall().saturating_sub(epsilon), node.wall() + epsilon)
     };
-    let is_understated =
-        || variant == Variant::UnderstatedEpsilon && node.control(UNCERTAINTY).is_some();
     node.serve(async |request| {
-        let tag = request.tag;
-        node.mark_flaw_if(tag, is_understated);
         let (reply, timestamp) =
             node.call(TABLET, Execute { request, timestamp: interval().1 }).await?;
-        node.mark_flaw_if(tag, is_understated);
         while let Some(left_ns) =
             timestamp.checked_sub(interval().0).filter(|_| variant != Variant::NoCommitWait)
         {
             node.sleep(left_ns + 1).await;
         }
-        node.mark_flaw_if(tag, || {
-            is_understated() || variant == Variant::NoCommitWait && timestamp >= interval().0
-        });
         Some(reply)
     })
     .await;

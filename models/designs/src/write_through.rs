@@ -169,19 +169,15 @@ async fn read(node: &Node, request: Arc<Request>) -> Option<Reply> {
 }
 
 async fn change(node: &Node, variant: Variant, request: Arc<Request>) -> Option<Reply> {
-    let tag = request.tag;
     if variant != Variant::Reference {
-        node.mark_flaw(tag);
         let execute = Execute { request: Arc::clone(&request) };
         let reply = node.call_within(PATIENCE_NS, CACHE, execute).await?;
         if variant == Variant::CacheOnlyWrite {
-            node.mark_flaw(tag);
             return Some(reply);
         }
     }
     let (reply, row) = node.call_within(PATIENCE_NS, DATABASE, Commit { request }).await?;
     node.failpoint("app.committed");
-    node.mark_flaw_if(tag, || variant != Variant::Reference);
     if variant == Variant::Reference {
         node.tell(CACHE, &Set { row });
     }
@@ -220,7 +216,6 @@ async fn cache(node: &Node, Rules { fresh, .. }: Rules) {
             None
         }),
         node.on(async |Execute { request }, _| {
-            node.mark_flaw(&request);
             let mut row = rows.get(&request.key).map(|entry| entry.row).unwrap_or_default();
             let applied = row.cell.apply(&request.function, &request.argument);
             insert(Row { key: request.key.clone(), ..row });

@@ -33,7 +33,6 @@ use wrack_history::{Fact, Settings, SmolStr, Value};
 use crate::chance::{Purpose, Stream};
 use crate::clock::Reading;
 use crate::disk::{Disk, DiskError, Recovered};
-use crate::flaw::{self, Subject};
 use crate::node::{Context, Control, Cx, Effects, LazyStream, Node, NodeId, Payload, Tag};
 use crate::short_queue::ShortQueue;
 
@@ -244,34 +243,6 @@ impl<M> FlowContext<M> {
             cx.effects.restore_clock_reads(reads);
             cx.add_log_line(line);
         });
-    }
-
-    /// Marks this callback as one in which a broken variant runs its faulty branch. See [`flaw`].
-    #[doc(hidden)]
-    #[inline]
-    pub fn mark_flaw(&self, subject: impl Subject) {
-        self.mark_flaws(|| [subject]);
-    }
-
-    /// Marks this callback if `is_faulty` holds, which is called only while marks are collected.
-    #[doc(hidden)]
-    #[inline]
-    pub fn mark_flaw_if(&self, subject: impl Subject, is_faulty: impl FnOnce() -> bool) {
-        self.mark_flaws(|| is_faulty().then_some(subject));
-    }
-
-    /// Marks this callback once for each subject. `subjects` is called only while marks are collected.
-    #[doc(hidden)]
-    #[inline]
-    pub fn mark_flaws<S: IntoIterator<Item: Subject>>(&self, subjects: impl FnOnce() -> S) {
-        if !flaw::is_collecting() {
-            return;
-        }
-        let reads = self.with(|cx| cx.effects.take_clock_reads());
-        for subject in subjects() {
-            self.with(|cx| flaw::add(cx.id, cx.true_ns(), &subject));
-        }
-        self.with(|cx| cx.effects.restore_clock_reads(reads));
     }
 
     /// Sends a message.

@@ -13,7 +13,6 @@ pub mod describe;
 pub mod design;
 pub mod disk;
 pub mod engine;
-pub mod flaw;
 pub mod flow;
 mod links;
 pub mod member;

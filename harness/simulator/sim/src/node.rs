@@ -25,7 +25,6 @@ use wrack_history::{
 use crate::chance::{Periodic, Stream};
 use crate::clock::Reading;
 use crate::disk::{self, Disk, DiskError};
-use crate::flaw::{self, Subject};
 use crate::reachability::Reachability;
 use crate::wire::{ClientProtocol, Request, Response};
 
@@ -938,34 +937,6 @@ impl<'a, M, T> Context<'a, M, T> {
         if self.is_logging() {
             self.add_log_line(line());
         }
-    }
-
-    /// Marks this callback as one in which a broken variant runs its faulty branch. See [`flaw`].
-    #[doc(hidden)]
-    #[inline]
-    pub fn mark_flaw(&self, subject: impl Subject) {
-        self.mark_flaws(|| [subject]);
-    }
-
-    /// Marks this callback if `is_faulty` holds, which is called only while marks are collected.
-    #[doc(hidden)]
-    #[inline]
-    pub fn mark_flaw_if(&self, subject: impl Subject, is_faulty: impl FnOnce() -> bool) {
-        self.mark_flaws(|| is_faulty().then_some(subject));
-    }
-
-    /// Marks this callback once for each subject. `subjects` is called only while marks are collected.
-    #[doc(hidden)]
-    #[inline]
-    pub fn mark_flaws<S: IntoIterator<Item: Subject>>(&self, subjects: impl FnOnce() -> S) {
-        if !flaw::is_collecting() {
-            return;
-        }
-        let reads = self.effects.take_clock_reads();
-        for subject in subjects() {
-            flaw::add(self.id, self.true_ns(), &subject);
-        }
-        self.effects.restore_clock_reads(reads);
     }
 
     pub(crate) fn is_logging(&self) -> bool {

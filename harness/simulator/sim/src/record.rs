@@ -432,7 +432,6 @@ impl Recorder {
     fn keep_event(&mut self, event: TraceEvent) -> bool {
         let is_kept = self.is_within_windows(event.ns);
         if is_kept {
-            crate::flaw::see_event(NodeId(event.node), event.ns);
             self.trace.events.push(event);
         }
         is_kept

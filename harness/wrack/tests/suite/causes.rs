@@ -2,11 +2,13 @@
 
 mod architectures;
 mod built_in;
+mod central;
 mod findings;
 mod handover;
 mod pipeline;
 mod register;
 mod untagged;
+mod wrong_nodes;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -29,15 +31,33 @@ const HEAD: &str = "# Causes
 The cause that Wrack gives for each broken variant, with the first seed of its scenario that shows the anomaly.
 ";
 
-/// The first run that shows the expected anomaly, with its picture.
-fn shown(catalogue: &Catalogue, scenario: &Scenario, variant: &str) -> Run {
+/// The scenario that demonstrates a broken variant.
+fn demonstration<'a>(all: &'a [Scenario], design: &str, variant: &str) -> &'a Scenario {
+    let expects = |one: &Expectation| one.variant == variant && one.anomaly.is_some();
+    let shows = |scenario: &&Scenario| {
+        scenario.design == design
+            && scenario.swarm.is_none()
+            && scenario.variants.iter().any(expects)
+    };
+    let scenario = all.iter().filter(shows).min_by_key(|one| one.name.starts_with("regressions"));
+    scenario.unwrap_or_else(|| panic!("no scenario for {design}/{variant}"))
+}
+
+/// The first run that shows the expected anomaly.
+fn first_shown<'a>(
+    catalogue: &'a Catalogue,
+    scenario: &'a Scenario,
+    variant: &str,
+) -> (Case<'a>, Run) {
     let variant = scenario.variants.iter().find(|one| one.variant == variant).unwrap();
     let case = Case { scenario, design: catalogue.of(scenario), variant };
-    let mut run = scenario
-        .seeds(0..100)
-        .map(|seed| case.run(seed))
-        .find(Run::found)
-        .expect("a seed shows it");
+    let run = scenario.seeds(0..100).map(|seed| case.run(seed)).find(Run::found);
+    (case, run.expect("a seed shows it"))
+}
+
+/// The same run with its picture.
+fn shown(catalogue: &Catalogue, scenario: &Scenario, variant: &str) -> Run {
+    let (case, mut run) = first_shown(catalogue, scenario, variant);
     run.picture = picture::draw(case, &run);
     run
 }
@@ -51,20 +71,7 @@ fn tier_all_each_broken_variant_has_a_cause_on_the_page() {
         names.designs.iter().flat_map(|info| info.variants.iter().map(|one| (info.name, one)));
     let broken: Vec<_> = variants.filter(|(_, variant)| variant.broken).collect();
     let rows = parallel::map(&broken, |(design, variant)| {
-        let shows = |scenario: &&Scenario| {
-            let expects = scenario
-                .variants
-                .iter()
-                .any(|one| one.variant == variant.name && one.anomaly.is_some());
-            scenario.design == *design && scenario.swarm.is_none() && expects
-        };
-        let scenario =
-            all.iter().filter(shows).min_by_key(|one| one.name.starts_with("regressions"));
-        let run = shown(
-            &catalogue,
-            scenario.unwrap_or_else(|| panic!("no scenario for {}", variant.name)),
-            variant.name,
-        );
+        let run = shown(&catalogue, demonstration(&all, design, variant.name), variant.name);
         for why in &run.picture.why {
             let marked = why.diagram.rows.iter().filter(|row| row.expected.is_some());
             assert_eq!(marked.count(), 1, "the diagram of {design} {}", variant.name);

@@ -60,7 +60,6 @@ impl App<'_> {
         let hit = self.entries.get(&key).filter(|entry| self.may_serve(&key, entry));
         node.note(Fact::CacheRead { operation: request.tag.operation(), hit: hit.is_some() });
         if let Some(entry) = hit {
-            node.mark_flaw_if(&request, || self.is_unsafe_hit(&key, asked_ns - entry.asked_ns));
             node.log(|| {
                 format!(
                     "cache hit for {key}: version {}, cached {} ago",
@@ -73,7 +72,6 @@ impl App<'_> {
         let Fetched { row, as_of } =
             node.call_within(PATIENCE_NS, DATABASE, Fetch { request }).await?;
         if self.rules.variant == Variant::UnversionedFill || self.is_current(&key, &row, as_of) {
-            node.mark_flaw_if(&key, || as_of < self.oldest_current(&key));
             self.fill(&key, Entry { row: row.clone(), asked_ns });
         } else {
             node.sometimes("a fill is too old");
@@ -87,16 +85,6 @@ impl App<'_> {
         match self.is_quiet(key) {
             true => age_ns < set_ttl.unwrap_or(quiet_ttl).min(fresh),
             false => age_ns < set_ttl.unwrap_or(ttl) && now_ns <= self.fresh_until_ns.get(),
-        }
-    }
-
-    /// Whether a broken variant serves this hit without either of the bounds on its age.
-    fn is_unsafe_hit(&self, key: &str, age_ns: u64) -> bool {
-        let Rules { variant, quiet_ttl, fresh, .. } = self.rules;
-        match variant {
-            Variant::GlobalTtl => self.rules.is_quiet(key) && age_ns >= quiet_ttl.min(fresh),
-            Variant::LostInvalidation | Variant::NoInvalidation => age_ns >= fresh,
-            _ => false,
         }
     }
 

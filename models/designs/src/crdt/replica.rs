@@ -20,8 +20,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use wrack_design_kit::recover;
-use wrack_history::{Fact, SmolStr, Value};
-use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire, flaw};
+use wrack_history::{Fact, Value};
+use wrack_sim::{FlowContext, NodeId, Reply, Request, Wire};
 
 use super::message::{Form, Mark, Peer, Shipment};
 use super::object::Kind;
@@ -65,8 +65,6 @@ struct Outcome {
     answers: Vec<(Arc<Request>, Reply)>,
     digests: Vec<NodeId>,
     accepted: bool,
-    /// The keys that a broken variant has mishandled, if anybody collects its marks.
-    flawed: Vec<SmolStr>,
 }
 
 /// The flow of a replica: processes batches of messages, and sends digests.
@@ -91,10 +89,9 @@ pub async fn replica(
             let Some(batch) = batch.await else { break };
             replica.serve(batch).await;
         }
-        let is_early = replica.store.expire_tombstones(until, |updates| {
+        replica.store.expire_tombstones(until, |updates| {
             replica.neighbours.values().all(|neighbour| neighbour.settled.covers(updates))
         });
-        replica.cx.mark_flaw_if((), || is_early);
         replica.cx.send(*peer, Wire::Peer(replica.digest_for(*peer)));
     }
 }
@@ -145,7 +142,6 @@ impl Replica {
                 Wire::Response(_) => {}
             }
         }
-        self.cx.mark_flaws(|| &outcome.flawed);
         if !outcome.appended.is_empty() {
             self.cx.failpoint("replica.appended");
             if self.cx.sync().await.is_err() {
@@ -188,9 +184,6 @@ impl Replica {
     }
 
     fn integrate(&mut self, shipment: Arc<Shipment>, outcome: &mut Outcome) {
-        if flaw::is_collecting() {
-            outcome.flawed.extend(self.store.mishandled_keys(&shipment));
-        }
         self.cx.append(&shipment);
         outcome.facts.append(&mut self.store.integrate(&shipment));
         outcome.appended.push(shipment);
@@ -244,7 +237,6 @@ impl Replica {
 
     /// Publishes the results of a batch that is durable.
     fn publish(&mut self, outcome: Outcome) {
-        self.cx.mark_flaws(|| &outcome.flawed);
         for fact in outcome.facts {
             self.cx.note(fact);
         }
@@ -279,7 +271,6 @@ impl Replica {
         let shipment = self.store.ship(neighbour.sent_until, &neighbour.has);
         neighbour.sent_until = self.store.log().len();
         if let Some(shipment) = shipment {
-            self.cx.mark_flaws(|| self.store.keys_stripped_early(&shipment));
             self.cx.send(to, Wire::Peer(Peer::Shipment(Arc::new(shipment))));
         }
     }

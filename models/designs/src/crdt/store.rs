@@ -8,8 +8,6 @@
 //! All changes of a replica are shipments, and its disk holds the list of those that it integrated.
 //! Commands of clients, updates of peers and records read after a crash take the same path.
 
-mod mishandled;
-
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -246,20 +244,15 @@ impl Store {
     }
 
     /// Expires the tombstones that are due. `peers_have` says whether all other replicas have these updates.
-    /// Returns whether some have expired that another replica may lack.
-    pub fn expire_tombstones(
-        &mut self,
-        now_ns: u64,
-        peers_have: impl Fn(&VersionVector) -> bool,
-    ) -> bool {
-        let Some(expiry) = self.behaviour.expiry else { return false };
+    pub fn expire_tombstones(&mut self, now_ns: u64, peers_have: impl Fn(&VersionVector) -> bool) {
+        let Some(expiry) = self.behaviour.expiry else { return };
         let sets = self
             .objects
             .iter()
             .filter_map(|(key, entry)| Some((key.clone(), entry.object.set()?.clone())))
             .collect();
         let latest = Snapshot { taken_ns: now_ns, vector: self.vector.clone(), sets };
-        self.tombstones.age(latest, expiry, peers_have)
+        self.tombstones.age(latest, expiry, peers_have);
     }
 
     fn entry(&mut self, key: &SmolStr) -> &mut Entry {

@@ -39,14 +39,13 @@ pub struct Tombstones {
 }
 
 impl Tombstones {
-    /// Adds a snapshot, and expires the earlier ones that are due at its time. Returns whether a peer may lack one of those.
+    /// Adds a snapshot, and expires the earlier ones that are due at its time.
     pub fn age(
         &mut self,
         latest: Snapshot,
         expiry: Expiry,
         peers_have: impl Fn(&VersionVector) -> bool,
-    ) -> bool {
-        let mut is_early = false;
+    ) {
         let now_ns = latest.taken_ns;
         if self.waiting.back().is_none_or(|last| last.vector != latest.vector) {
             self.waiting.push_back(latest);
@@ -55,10 +54,8 @@ impl Tombstones {
             && now_ns - oldest.taken_ns >= expiry.ttl_ns
             && (!expiry.waits_for_peers || peers_have(&oldest.vector))
         {
-            is_early |= !expiry.waits_for_peers && !peers_have(&oldest.vector);
             self.expired = self.waiting.pop_front().expect("the queue is not empty").sets;
         }
-        is_early
     }
 
     /// A state as it is sent: without its expired tombstones.

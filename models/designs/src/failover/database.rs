@@ -121,7 +121,6 @@ pub(super) async fn run_in(mode: Mode, node: &Node, rules: Rules) {
         node.on(async |Report { epoch, due_ns }, _| {
             let _busy = this.busy.take(node).await;
             if (epoch, due_ns) > reported.get() {
-                node.mark_flaw_if((), || rules.variant == Variant::AnalyticsOnPrimary);
                 node.sleep(rules.report).await;
                 reported.set((epoch, due_ns));
             }
@@ -239,7 +238,6 @@ impl Database<'_> {
     async fn serve(&self, request: Arc<Request>) -> Option<Reply> {
         self.busy.take(self.node).await;
         if self.rules.variant == Variant::ReplicaAsAuthority && is_read(&request.function) {
-            self.node.mark_flaw_if(&request, || !self.is_primary());
             let any = self.node.random(|stream| stream.below(self.rules.databases as u64));
             return Some(match self.is_primary() {
                 true => Reply::Redirect(Some(NodeId(any as u16))),
@@ -347,7 +345,6 @@ impl Database<'_> {
             loop {
                 node.until(is_due).await;
                 node.failpoint("primary.committed");
-                node.mark_flaws(|| self.committed_alone(&primary));
                 self.apply(self.copied(&primary), inherited);
             }
         };
@@ -448,14 +445,6 @@ impl Database<'_> {
         let mut copies = Vec::from_iter(primary.copies.borrow().values().copied());
         copies.sort_unstable();
         copies.into_iter().nth_back(self.rules.databases / 2 - 1).unwrap_or(0)
-    }
-
-    /// The requests that a broken variant is about to commit without a majority.
-    fn committed_alone(&self, primary: &Primary) -> Vec<Arc<Request>> {
-        let first = self.committed.get().max(self.on_majority(primary));
-        let log = self.log.get();
-        let entries = log.entries.iter().take(self.copied(primary)).skip(first);
-        entries.filter_map(|entry| entry.request.clone()).collect()
     }
 
     /// Applies the entries up to a position, and answers the clients of those after `answered`.

@@ -80,9 +80,7 @@ pub(super) async fn run(node: &Node, Rules { variant, ttl, .. }: Rules) {
     }
     let queues = RefCell::new(Queues { token: boot << 32, ..Queues::default() });
     join!(
-        node.every(ttl / 10, async || if variant == Variant::NoTtl {
-            node.mark_flaw_if((), || !queues.borrow().silent_jobs(node, ttl).is_empty());
-        } else {
+        node.every(ttl / 10, async || if variant != Variant::NoTtl {
             queues.borrow_mut().end_silent_jobs(node, ttl);
         }),
         node.on(async |lock: Lock, _| {

@@ -67,7 +67,6 @@ pub(super) async fn run(node: &Node, Rules { variant, balance, .. }: Rules) {
         tokens.iter().any(|(name, token)| bank.get().highest.get(name) > Some(token))
     };
     let is_late = |tokens: &Tokens| {
-        node.mark_flaw_if((), || variant == Variant::NoToken && are_outdated(tokens));
         let is_late = variant != Variant::NoToken && are_outdated(tokens);
         if is_late {
             node.sometimes("a late holder is refused");
@@ -95,9 +94,7 @@ pub(super) async fn run(node: &Node, Rules { variant, balance, .. }: Rules) {
                 node.sometimes("a retried transfer is recognised");
                 return Some(Ok(reply));
             }
-            let is_flawed = variant == Variant::NoToken && are_outdated(&tokens);
             turn.write((tokens.clone(), Some(change.clone()))).await?;
-            node.mark_flaw_if(&change.request, || is_flawed);
             node.failpoint("store.saved");
             for (resource, epoch) in tokens.into_iter().filter(|_| !change.balances.is_empty()) {
                 node.note(Fact::Accepted { resource, epoch, writer: worker.0 });

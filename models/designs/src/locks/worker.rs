@@ -55,10 +55,8 @@ async fn read(node: &Node, request: &Request, accounts: &[Value]) -> Option<Repl
 }
 
 async fn lock(node: &Node, job: u64, [first, second]: [SmolStr; 2]) -> Tokens {
-    node.mark_flaw_if((), || first > second);
     let first_token = node.insist(SERVICE, Lock { job, name: first.clone() }).await;
     node.failpoint("worker.locked_one");
-    node.mark_flaw_if((), || first > second);
     let second_token = node.insist(SERVICE, Lock { job, name: second.clone() }).await;
     node.failpoint("worker.locked");
     vec![(first, first_token), (second, second_token)]

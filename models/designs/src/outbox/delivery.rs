@@ -194,8 +194,6 @@ pub(super) async fn broker(node: &Node, rules: Rules) {
 struct Inbox {
     recognises_duplicates: bool,
     keeps_order: bool,
-    /// Whether it should keep the order, and does not.
-    ignores_order: bool,
     processed: BTreeSet<u64>,
     effects: u64,
     /// Rows that wait for an earlier one.
@@ -205,12 +203,6 @@ struct Inbox {
 impl Inbox {
     fn recognises(&self, event: &Event) -> bool {
         self.recognises_duplicates && self.processed.contains(&event.row)
-    }
-
-    /// Whether a broken variant is wrong to process this row now.
-    fn is_misplaced(&self, row: u64) -> bool {
-        let is_next = row == self.effects + 1 && self.processed.last() < Some(&row);
-        self.processed.contains(&row) || self.ignores_order && !is_next
     }
 
     /// Takes the first held row, if it need not wait.
@@ -233,7 +225,6 @@ impl State for Inbox {
                 self.held.insert(event.row, event);
             }
             while let Some(event) = self.next() {
-                node.mark_flaw_if(&event.order, || self.is_misplaced(event.row));
                 self.processed.insert(event.row);
                 self.effects += 1;
                 node.effect(event.order.tag, &event.order.key, &event.order.argument, self.effects);
@@ -251,7 +242,6 @@ pub(super) async fn consumer(node: &Node, Rules { variant, order, heartbeat, .. 
             Variant::UnclaimedRelays | Variant::ClaimedWithoutDedupe
         ),
         keeps_order: order.0 && variant != Variant::ApplyAsItComes,
-        ignores_order: order.0 && variant == Variant::ApplyAsItComes,
         ..Inbox::default()
     };
     let inbox = GroupCommit::recover(node, new).with_failpoint("outbox.effects_appended");
@@ -266,8 +256,6 @@ pub(super) async fn consumer(node: &Node, Rules { variant, order, heartbeat, .. 
         let offsets: Vec<_> = events.keys().copied().collect();
         let new: Vec<_> =
             events.into_values().filter(|event| !inbox.get().recognises(event)).collect();
-        let is_processed = |event: &&Event| inbox.get().processed.contains(&event.row);
-        node.mark_flaws(|| new.iter().filter(is_processed).map(|event| &event.order));
         if new.len() < offsets.len() {
             node.sometimes("an event is delivered again and recognised");
         }

@@ -97,13 +97,9 @@ async fn publish(
     node.failpoint("outbox.claimed");
     let rows = Vec::from_iter(events.iter().map(|event| event.row));
     if rules.variant == Variant::MarkBeforePublish {
-        let tags = Vec::from_iter(events.iter().map(|event| event.order.tag));
-        node.mark_flaws(|| &tags);
         node.tell(ORDERS, &Mark { rows });
         node.failpoint("outbox.marked_before_publish");
-        if node.call_within(rules.timeout, BROKER, Publish { events }).await.is_none() {
-            node.mark_flaws(|| &tags);
-        }
+        node.call_within(rules.timeout, BROKER, Publish { events }).await;
         return None;
     }
     let Err(confirmation) = node.call_or_late(rules.timeout, BROKER, Publish { events }).await

@@ -110,8 +110,6 @@ impl Raft {
             cx.sometimes("a leader hands over");
             if self.rules.variant != Variant::LeaseOutlivesTransfer {
                 self.reads.end_lease();
-            } else {
-                cx.mark_flaw_if((), || self.lease.is_some());
             }
             self.send_now(successor, Rpc::TimeoutNow { term: self.hard.term }, cx);
         }

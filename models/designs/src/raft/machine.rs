@@ -1,8 +1,6 @@
 //! The replicated state machine, with the sessions of its clients (§8; thesis §6.3). It knows neither
 //! terms nor messages, so that another implementation of Raft can replicate it, too.
 
-use std::collections::BTreeSet;
-
 use wrack_design_kit::{Recall, Sessions, Table};
 use wrack_history::{SmolStr, Value};
 use wrack_sim::disk::{frame, read};
@@ -15,20 +13,12 @@ pub struct Machine {
     table: Table,
     dedupe: bool,
     sessions: Sessions,
-    /// The operations that it has executed. Only the marks of `no_client_dedupe` fill and use this.
-    executed: BTreeSet<u64>,
 }
 
 impl Machine {
     /// An empty machine. It ignores sessions unless `dedupe` is set.
     pub fn new(dedupe: bool) -> Self {
-        Self {
-            applied: 0,
-            table: Table::default(),
-            dedupe,
-            sessions: Sessions::default(),
-            executed: BTreeSet::new(),
-        }
+        Self { applied: 0, table: Table::default(), dedupe, sessions: Sessions::default() }
     }
 
     /// Index of the last entry that was applied.
@@ -84,7 +74,6 @@ impl Machine {
             }
             Recall::Superseded => return None,
         }
-        cx.mark_flaw_if(command, || !self.dedupe && !self.executed.insert(command.tag.operation()));
         let applied = self.table.apply(&command.function, &command.key, &command.argument);
         if notes_effect && let Some(value) = &applied.change {
             cx.effect(command.tag, &command.key, value, index);

@@ -103,7 +103,6 @@ impl Raft {
         if let Some(members) = wanted
             && self.may_reconfigure()
         {
-            cx.mark_flaw_if((), || self.log.term(self.commit) != Some(self.hard.term));
             cx.sometimes("the members change");
             let entry = Entry { term: self.hard.term, content: Content::Members(members) };
             self.append_as_leader(entry, cx);

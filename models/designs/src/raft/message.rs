@@ -36,14 +36,6 @@ impl Entry {
         Self { term, content: Content::Nothing }
     }
 
-    /// The client's request, if the entry has one.
-    pub fn request(&self) -> Option<&Request> {
-        match &self.content {
-            Content::Command(command) => Some(&command.request),
-            Content::Nothing | Content::Members(_) => None,
-        }
-    }
-
     /// A digest by which observers compare entries.
     pub fn digest(&self) -> u64 {
         match &self.content {

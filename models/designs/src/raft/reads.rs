@@ -35,15 +35,6 @@ pub enum Reader {
     },
 }
 
-impl Reader {
-    fn request(&self) -> Option<&Request> {
-        match self {
-            Self::Client(request) => Some(request),
-            Self::Follower { .. } => None,
-        }
-    }
-}
-
 #[derive(Debug)]
 struct Read {
     reader: Reader,
@@ -111,12 +102,10 @@ impl Raft {
     pub(super) fn read(&mut self, reader: Reader, cx: &mut Cx<'_, Self>) {
         let mut index = self.commit;
         if self.rules.variant == Variant::StaleLocalRead {
-            cx.mark_flaw(reader.request());
             cx.log(|| format!("served a read as leader of term {} from local state at index {index}, with no heartbeat round", self.hard.term));
             self.answer_reader(reader, index, cx);
             return;
         }
-        cx.mark_flaw_if(reader.request(), || self.reads_too_early());
         // §8: a leader knows what is committed only once it committed an entry of its own term.
         if self.log.term(self.commit) != Some(self.hard.term)
             && self.rules.variant != Variant::ReadBeforeOwnCommit
@@ -129,7 +118,6 @@ impl Raft {
             // A follower does not ask again. Whatever is committed is in the leader's log.
             index = self.log.last_index();
         } else if self.lease.is_some() && self.holds_lease(cx) {
-            cx.mark_flaw_if(reader.request(), || self.has_unsafe_lease());
             cx.note(Fact::Custom { name: SmolStr::new_static("leased"), value: Value::Nil });
             cx.failpoint("raft.lease_checked");
             self.answer_reader(reader, index, cx);
@@ -140,21 +128,7 @@ impl Raft {
         self.confirm_reads(cx);
     }
 
-    fn reads_too_early(&self) -> bool {
-        self.rules.variant == Variant::ReadBeforeOwnCommit
-            && self.log.term(self.commit) != Some(self.hard.term)
-    }
-
-    fn has_unsafe_lease(&self) -> bool {
-        match self.rules.variant {
-            Variant::LeaseNoGuard => true,
-            Variant::LeaseOutlivesTransfer => self.transferring.is_some(),
-            _ => false,
-        }
-    }
-
     fn answer_reader(&self, reader: Reader, index: u64, cx: &mut Cx<'_, Self>) {
-        cx.mark_flaw_if(reader.request(), || self.reads_too_early());
         match reader {
             Reader::Client(request) => {
                 cx.respond(&request, Reply::Ok(self.machine.read(&request.key)));
@@ -227,7 +201,6 @@ impl Raft {
             cx.sometimes("the wall clock goes back under a lease");
         }
         self.reads.wall_ns = wall_ns;
-        cx.mark_flaw_if((), || self.has_unsafe_lease());
         let length_ns = self.shortest_election_ns;
         self.reads.lease_until_ns = match self.rules.variant {
             Variant::LeaseNoGuard => wall_ns + length_ns,

@@ -271,7 +271,6 @@ impl Raft {
     /// Truncates the log after `last`.
     fn cut_behind(&mut self, last: u64, cx: &mut Cx<'_, Self>) {
         if last < self.log.last_index() {
-            cx.mark_flaw(());
             cx.note(Fact::Truncated { from: last + 1 });
             self.truncate(last + 1, cx);
         }
@@ -368,11 +367,6 @@ impl Raft {
         let candidate = ahead[quorum - 1];
         let own_term = self.log.term(candidate) == Some(self.hard.term);
         if own_term || self.rules.variant == Variant::CommitPriorTerm {
-            if !own_term || ahead.get(self.majority - 1) != Some(&candidate) {
-                cx.mark_flaws(|| {
-                    (self.commit + 1..=candidate).map(|index| self.log.entry(index).request())
-                });
-            }
             self.learn_commit(candidate, cx);
             // Followers that serve clients cannot wait for the next heartbeat to learn of the commit.
             if self.rules.follower_reads != FollowerReads::Off {

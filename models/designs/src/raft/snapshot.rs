@@ -76,7 +76,6 @@ impl Raft {
         if index.checked_rem(self.rules.snapshot_every as u64) == Some(0) {
             let term = self.log.term(index).expect("what was just applied is in the log");
             let with_sessions = self.rules.variant != Variant::SnapshotWithoutSessions;
-            cx.mark_flaw_if((), || !with_sessions);
             let state = State(self.machine.encode(with_sessions).into());
             let members = Arc::clone(self.membership.at(index));
             self.keep(Snapshot { index, term, members, state }, cx);
@@ -139,7 +138,6 @@ impl Raft {
             if self.log.term(index) == Some(snapshot.term) {
                 self.learn_commit(index, cx);
             } else {
-                cx.mark_flaw_if((), || index <= self.commit);
                 self.install(snapshot, cx);
             }
         }

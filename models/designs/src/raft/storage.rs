@@ -103,7 +103,6 @@ impl Raft {
 
     pub(super) fn set_hard_state(&mut self, hard: HardState, cx: &mut Cx<'_, Self>) {
         self.hard = hard;
-        cx.mark_flaw_if((), || self.durable_hard_state().vote != hard.vote);
         self.write(&Record::Hard(self.durable_hard_state()), cx);
     }
 
@@ -158,10 +157,7 @@ impl Raft {
         while self.storage.outbox.front().is_some_and(|(synced, _)| *synced <= tag) {
             match self.storage.outbox.pop_front().expect("the queue is not empty").1 {
                 Durably::Send(to, rpc) => send_released(to, rpc, cx),
-                Durably::Note(vote) => {
-                    cx.mark_flaw_if((), || self.rules.variant == Variant::VoteVolatile);
-                    cx.note(vote);
-                }
+                Durably::Note(vote) => cx.note(vote),
             }
         }
     }

@@ -57,7 +57,6 @@ impl Server {
 
     fn read(&mut self, request: Arc<Request>, cx: &mut Cx<'_, Self>) {
         if self.rules.variant == Variant::StaleLocalRead && self.is_leader() {
-            cx.mark_flaw(&request);
             let value = self.machine.read(&request.key);
             cx.respond(&request, Reply::Ok(value));
             return;
@@ -101,7 +100,6 @@ impl Server {
         for (_, request) in ready {
             let value = self.machine.read(&request.key);
             if self.rules.variant == Variant::LeaseReads {
-                cx.mark_flaw(&request);
                 cx.note(Fact::Custom { name: SmolStr::new_static("leased"), value: Value::Nil });
             }
             cx.failpoint("raft.read_confirmed");

@@ -29,7 +29,6 @@ impl Server {
             // A leader may send messages before its own disk has synced (thesis §10.2.1).
             self.send(ready.take_messages(), cx);
             if self.rules.variant == Variant::SendBeforeSync {
-                cx.mark_flaw_if((), || ready.must_sync() && !ready.persisted_messages().is_empty());
                 self.note_vote(deferred.vote.take(), cx);
                 self.send(ready.take_persisted_messages(), cx);
             }

@@ -76,11 +76,8 @@ pub(super) async fn run(node: &Node, Rules { variant, lease, first_leader, .. }:
             _ => last.epoch + 1,
         };
         let next = Grant { holder: Some(bidder), bid, epoch };
-        let shares_epoch = epoch == last.epoch && last.holder != Some(bidder);
-        node.mark_flaw_if((), || shares_epoch);
         if next != last {
             turn.write(next).await?;
-            node.mark_flaw_if((), || shares_epoch);
             node.log(|| format!("WARN granted the lease with the new epoch {epoch}; the last renewal was {} ago", short(silent_ns)));
         }
         if is_promoted {

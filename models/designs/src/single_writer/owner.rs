@@ -131,7 +131,6 @@ async fn write_blindly(node: &Node, request: Arc<Request>) -> Option<Reply> {
         return Some(applied.reply);
     }
     node.failpoint("owner.before_store");
-    node.mark_flaw(&request);
     node.call(STORE, Put { request, cell, applied }).await
 }
 
@@ -319,7 +318,6 @@ impl Owner<'_> {
             node.sometimes("a retried command is recognised");
         }
         let reply = self.ownership.borrow_mut().execute(&request)?;
-        node.mark_flaw_if(&request, || self.rules.variant == Variant::AckEarly);
         if self.rules.variant != Variant::AckEarly {
             let executed = self.ownership.borrow().executed;
             self.accepted(executed).await;

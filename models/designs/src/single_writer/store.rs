@@ -87,15 +87,11 @@ pub(super) async fn run(node: &Node, Rules { variant, .. }: Rules) {
         _ => store.get().fence,
     });
     let is_over = |epoch| epoch < fence.get() && variant != Variant::NoFencing;
-    // A broken variant admits such an epoch.
-    let is_stale = |epoch| epoch < fence.get().max(store.get().fence);
-    node.mark_flaw_if((), || fence.get() < store.get().fence);
     join!(
         node.on(async |Load { epoch }, _| {
             if is_over(epoch) {
                 return Some(Err(Fenced));
             }
-            node.mark_flaw_if((), || is_stale(epoch));
             fence.set(epoch.max(fence.get()));
             store.write(Record::Fence(epoch)).await?;
             Some(Ok(store.get().machine.clone()))
@@ -119,17 +115,13 @@ pub(super) async fn run(node: &Node, Rules { variant, .. }: Rules) {
                     fence.get()
                 )
             });
-            let late = if is_stale(epoch) { commands.clone() } else { Vec::new() };
-            node.mark_flaws(|| &late);
             node.failpoint("store.checked");
             store.write(Record::Commands(commands)).await?;
-            node.mark_flaws(|| &late);
             node.failpoint("store.written");
             node.note(Fact::Accepted { resource: "store".into(), epoch, writer: writer.0 });
             Some(Ok(()))
         }),
         node.on(async |Confirm { epoch }, _| {
-            node.mark_flaw_if((), || is_stale(epoch) && !is_over(epoch));
             Some((!is_over(epoch)).then_some(()).ok_or(Fenced))
         }),
         node.on(async |Get { request }, _| {
@@ -137,9 +129,7 @@ pub(super) async fn run(node: &Node, Rules { variant, .. }: Rules) {
         }),
         node.on(async |put: Put, _| {
             let request = Arc::clone(&put.request);
-            node.mark_flaw(&request);
             store.write(Record::Overwrite(put)).await?;
-            node.mark_flaw(&request);
             node.failpoint("store.written");
             match store.get().machine.sessions.recall(request.idempotency) {
                 Recall::Answered(reply) => Some(reply.clone()),

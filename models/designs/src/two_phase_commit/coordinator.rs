@@ -180,7 +180,6 @@ impl Coordinator<'_> {
     async fn commit(&self, transaction: u64, parts: &Parts) -> Option<()> {
         self.node.failpoint("coordinator.prepared");
         let record = Record::Commit(transaction, parts.keys().copied().collect());
-        self.node.mark_flaw_if(parts.values().next().map(|part| part.tag), || self.is_volatile);
         match self.is_volatile {
             true => self.log.apply_in_memory(record),
             false => self.log.write(record).await?,
@@ -206,7 +205,6 @@ impl Coordinator<'_> {
     /// Sends the decision to a shard in doubt, if there is one.
     fn answer(&self, shard: NodeId, transaction: u64) -> Option<()> {
         let is_forgotten = self.is_volatile && transaction >> 32 != self.log.get().boots;
-        self.node.mark_flaw_if((), || is_forgotten);
         let is_known = !is_forgotten && !self.undecided.borrow().contains(&transaction);
         let is_commit = self.log.get().committed.contains_key(&transaction);
         is_known.then(|| self.node.tell(shard, &Decision { transaction, is_commit }))

@@ -141,7 +141,6 @@ impl Shard<'_> {
         }
         let record = Record::Prepared(prepare);
         if self.rules.variant == Variant::NoPrepareFsync {
-            node.mark_flaw(part.tag);
             self.accounts.write_unsynced(record);
         } else {
             turn.write(record).await?;
@@ -164,11 +163,7 @@ impl Shard<'_> {
         }
         if self.rules.variant == Variant::HeuristicAbort {
             for transaction in self.in_doubt_for(self.rules.give_up) {
-                let tag =
-                    self.accounts.get().in_doubt.get(&transaction).map(|doubt| doubt.part.tag);
-                self.node.mark_flaws(|| tag);
                 self.settle(Decision { transaction, is_commit: false }).await;
-                self.node.mark_flaws(|| tag);
             }
         }
     }

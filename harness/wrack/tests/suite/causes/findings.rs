@@ -42,26 +42,31 @@ impl Failure {
         let variant = Expectation { variant: name.into(), ..scenario.variants[0].clone() };
         let case = Case { scenario, design: catalogue.of(scenario), variant: &variant };
         let run = case.run(seed);
-        let anomaly = summary::first_anomaly(&run)?;
-        let drawn = swarm::draw(scenario, case.design, seed);
-        let slice_as = |origin| {
-            slice_of(&run, Case { scenario: &drawn, ..case }, anomaly, None, origin).unwrap()
-        };
+        Self::in_run(case, &run, None).inspect(|failure| check_own(&failure.own, &run))
+    }
+
+    /// With `traced_ns`, the slices see only that much of the run, as if it were too large to trace whole.
+    pub fn in_run(case: Case<'_>, run: &Run, traced_ns: Option<u64>) -> Option<Self> {
+        let anomaly = summary::first_anomaly(run)?;
+        let scenario = &swarm::draw(case.scenario, case.design, run.seed);
+        let slice_as =
+            |origin| slice_of(run, Case { scenario, ..case }, anomaly, traced_ns, origin).unwrap();
         let slice = slice_as(Origin::BuiltIn);
         let own = slice_as(Origin::Unknown);
-        check_own(&own, &run);
         let name_of = |node: &u16| run.nodes[usize::from(*node)].clone();
-        let suspects = own.suspects.iter().map(name_of).collect();
+        let suspects = Vec::from_iter(own.suspects.iter().map(name_of));
         let blamed = mistake(&slice).map(|event| run.nodes[usize::from(event.node)].clone());
-        let steps = Vec::from_iter(Words(&run).steps(&slice).into_iter().map(|step| step.text));
+        let steps = Vec::from_iter(Words(run).steps(&slice).into_iter().map(|step| step.text));
         let description = format!(
-            "{}/{name}, seed {seed}: {}, {:?}, blames {blamed:?}: {}",
+            "{}/{}, seed {}: {}, {:?}, blames {blamed:?}, suspects {suspects:?}: {}",
             scenario.design,
+            case.variant.variant,
+            run.seed,
             anomaly.code,
             slice.finding,
             steps.join(". ")
         );
-        Some(Self { slice, own, blamed, suspects, history: run.history, description })
+        Some(Self { slice, own, blamed, suspects, history: run.history.clone(), description })
     }
 }
 
