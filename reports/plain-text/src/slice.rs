@@ -176,15 +176,6 @@ impl Words<'_> {
                     "",
                 )
             }
-            Finding::OutdatedToken { node, copy, change } => worded(
-                format!(
-                    "{} had already passed on an answer with {}, but then asked {} for a position before that change",
-                    name(node),
-                    what(change),
-                    name(copy)
-                ),
-                "does not remember this position",
-            ),
             Finding::FellBack { node, asked, operation } => worded(
                 format!(
                     "{} got no answer from {}, and then answered {} by itself",
@@ -207,23 +198,6 @@ impl Words<'_> {
                 ),
                 &format!("answers without {}", what(change)),
             ),
-            Finding::Altered { node, store, kind, change } => {
-                let result = change
-                    .as_ref()
-                    .map_or("had a value that no client had written".into(), |change| {
-                        format!("no longer returned or held {}", what(change))
-                    });
-                worded(
-                    format!(
-                        "{} sent {} to {} without a request from any client, and afterwards {} {result}",
-                        name(node),
-                        text::label(kind),
-                        name(store),
-                        name(store)
-                    ),
-                    &format!("changes the data of {}", name(store)),
-                )
-            }
             Finding::ElectedByTooFew { node, role, votes, members } => worded(
                 format!(
                     "{} became {}, although only {votes} of {members} nodes had recorded a vote for it",
@@ -247,45 +221,6 @@ impl Words<'_> {
                     what(operation)
                 ),
                 "decides without a majority",
-            ),
-            Finding::Forgot { node, asker, change } => worded(
-                format!(
-                    "{} had confirmed {}, but restarted and then left that change out of its reply to {}",
-                    name(node),
-                    what(change),
-                    name(asker)
-                ),
-                &format!("replies without {}", what(change)),
-            ),
-            Finding::Disregarded { node, informant, change, operation } => worded(
-                format!(
-                    "{} had just heard of {} from {}, but went on with {} as if it had not",
-                    name(node),
-                    what(change),
-                    name(informant),
-                    what(operation)
-                ),
-                &format!("disregards {}", what(change)),
-            ),
-            Finding::Miscomputed { node, source, value } => {
-                let value = text::label(&short(value));
-                worded(
-                    format!(
-                        "{} turned a reply from {} into the value {value}, which no client had written",
-                        name(node),
-                        name(source)
-                    ),
-                    &format!("computes {value}"),
-                )
-            }
-            Finding::LeftBehind { node, successor, operation } => worded(
-                format!(
-                    "{} had applied {} and then handed its key over to {}, which did not recognise the retry",
-                    name(node),
-                    what(operation),
-                    name(successor)
-                ),
-                "hands over the data",
             ),
             Finding::Unrecognised { node, source, operation } => worded(
                 format!(
@@ -316,20 +251,6 @@ impl Words<'_> {
                 ),
                 &format!("does not wait for {}", what(earlier)),
             ),
-            Finding::Admitted { node, operation, rival } => {
-                let rival = rival
-                    .as_ref()
-                    .map(|rival| format!(". {} had accepted the one before it", name(rival)));
-                worded(
-                    format!(
-                        "{} accepted {}, although earlier operations had left too little for it{}",
-                        name(node),
-                        what(operation),
-                        rival.unwrap_or_default()
-                    ),
-                    "accepts more than is left",
-                )
-            }
             Finding::FailedTooSoon { node, operation, applier } => worded(
                 format!(
                     "{} told the client that {} had failed, but {} applied it afterwards",
@@ -347,34 +268,6 @@ impl Words<'_> {
                     what(change)
                 ),
                 &format!("loads a copy without {}", what(change)),
-            ),
-            Finding::RefusedTooLate { node, receiver, operation } => worded(
-                format!(
-                    "{} refused {} after it had sent it to {}, where it took effect regardless",
-                    name(node),
-                    what(operation),
-                    name(receiver)
-                ),
-                &format!("does not wait for {}", name(receiver)),
-            ),
-            Finding::Unrecorded { node, operation, kind } => worded(
-                format!(
-                    "{} received {} before {} had taken effect there, stored nothing about it, and then applied the operation",
-                    name(node),
-                    text::label(kind),
-                    what(operation)
-                ),
-                &format!("does not remember {}", text::label(kind)),
-            ),
-            Finding::NotUndone { node, operation, done, has_restarted } => worded(
-                format!(
-                    "{} gave up on {}, but {}never told {} to undo its part",
-                    name(node),
-                    what(operation),
-                    if *has_restarted { "crashed, and after its restart " } else { "" },
-                    name(done)
-                ),
-                &format!("leaves the part of {} in place", name(done)),
             ),
             Finding::Backlogged { node, wait_ns } => worded(
                 format!(
@@ -730,56 +623,6 @@ impl Words<'_> {
                     what(other)
                 ),
                 &format!("misses the conflict with {}", what(other)),
-            ),
-            Finding::SkippedCall { node, operation, kind, callee } => worded(
-                format!(
-                    "{} served {} without sending {} to {}, as it does for most others",
-                    name(node),
-                    what(operation),
-                    text::label(kind),
-                    name(callee)
-                ),
-                &format!("leaves out {}", text::label(kind)),
-            ),
-            Finding::DecidedAlone { node, operation, has_committed } => {
-                let verb = if *has_committed { "committed" } else { "aborted" };
-                worded(
-                    format!(
-                        "{} {verb} its part of {} on its own, instead of waiting for the decision",
-                        name(node),
-                        what(operation)
-                    ),
-                    "decides on its own",
-                )
-            }
-            Finding::StayedInDoubt { node, participant, operation } => worded(
-                format!(
-                    "{} stayed in doubt about {}, although it heard from {} again",
-                    name(participant),
-                    what(operation),
-                    name(node)
-                ),
-                "does not end the doubt",
-            ),
-            Finding::NeverDecided { node, participant, operation, has_restarted } => worded(
-                format!(
-                    "{}{} never told {} whether {} had committed",
-                    name(node),
-                    restarted(has_restarted),
-                    name(participant),
-                    what(operation)
-                ),
-                "gives no decision",
-            ),
-            Finding::Abandoned { node, receiver, kind, has_crashed } => worded(
-                format!(
-                    "{} sent {} to {}{}, and no node cleaned up after that request",
-                    name(node),
-                    text::label(kind),
-                    name(receiver),
-                    if *has_crashed { " and then crashed" } else { "" }
-                ),
-                "leaves a request that nobody cleans up",
             ),
             Finding::CommittedAlone { node, index, holders, members } => worded(
                 format!(

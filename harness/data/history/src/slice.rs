@@ -133,8 +133,6 @@ pub enum Finding {
     NotInvalidated { node: NodeIndex, cache: NodeIndex, change: u64 },
     /// The change had not reached the `copy`, because this node was down or paused on its way.
     HeldUp { node: NodeIndex, change: u64, copy: NodeIndex, is_paused: bool },
-    /// It sent a read to a `copy` with a token that was older than the change, which it had already returned to the client.
-    OutdatedToken { node: NodeIndex, copy: NodeIndex, change: u64 },
     /// It got no answer from the node that it had `asked`, and then answered the operation by itself.
     FellBack { node: NodeIndex, asked: NodeIndex, operation: u64 },
     /// It had lost its copy of the change in a restart or a rebuild, and answered before it had the change again.
@@ -143,8 +141,6 @@ pub enum Finding {
     Ignored { node: NodeIndex, change: u64 },
     /// It gave the change a place in the order that real time contradicts, while the clock of the `skewed` node was wrong.
     WrongClock { node: NodeIndex, change: u64, skewed: NodeIndex },
-    /// It sent a message of this kind for no client, after which the `store` lacked the change or had a value that nobody wrote.
-    Altered { node: NodeIndex, store: NodeIndex, kind: SmolStr, change: Option<u64> },
     /// It had the change, and then took the value of an `older` one from the `sender`.
     Overwritten { node: NodeIndex, sender: NodeIndex, older: Option<u64>, change: u64 },
     /// It read from the `source`, and wrote to the `store` for the operation after the change had come in between.
@@ -173,10 +169,6 @@ pub enum Finding {
     LogsDiffer { node: NodeIndex, leader: NodeIndex, index: u64 },
     /// It decided on the operation with the support of too few of its peers.
     NoQuorum { node: NodeIndex, operation: u64, supporters: u32, members: u32 },
-    /// It had confirmed the change, restarted, and left the change out of its reply to the `asker`.
-    Forgot { node: NodeIndex, asker: NodeIndex, change: u64 },
-    /// It had just heard of the change from the `informant`, and went on with the operation as if it had not.
-    Disregarded { node: NodeIndex, informant: NodeIndex, change: u64, operation: u64 },
     /// It returned a change that had not reached the nodes behind a later read.
     ShownEarly { node: NodeIndex, change: u64 },
     /// It went on with later messages from the `sender`, although the change had not come.
@@ -201,8 +193,6 @@ pub enum Finding {
     ReleasedEarly { node: NodeIndex, source: NodeIndex, change: u64 },
     /// It was the first to have the value that a read returned, and which no client had written.
     Invented { node: NodeIndex, key: SmolStr, value: Value },
-    /// It made a value that no client had written out of a reply from the `source`.
-    Miscomputed { node: NodeIndex, source: NodeIndex, value: Value },
     /// It acknowledged the change, although no node applied it then or later.
     AcknowledgedInVain { node: NodeIndex, change: u64 },
     /// It received the change, which never took effect.
@@ -218,8 +208,6 @@ pub enum Finding {
         repeat: Option<Repeat>,
         has_restarted: bool,
     },
-    /// It handed the key over to a `successor`, which then took a retry of the operation for a new request.
-    LeftBehind { node: NodeIndex, successor: NodeIndex, operation: u64 },
     /// It loaded the operation from the `source` after a restart, and then took a retry for a new request.
     Unrecognised { node: NodeIndex, source: NodeIndex, operation: u64 },
     /// It repeated a request with another token, so that the `receiver` could not recognise it.
@@ -230,28 +218,12 @@ pub enum Finding {
     Partitioned { node: NodeIndex, change: u64, earlier: u64 },
     /// It applied a change before an `earlier` one, after the two had passed through different `relays`.
     Overtook { node: NodeIndex, change: u64, earlier: u64, relays: [NodeIndex; 2] },
-    /// It let the operation through, which exceeded a limit. The `rival` had let the operation before it through.
-    Admitted { node: NodeIndex, operation: u64, rival: Option<NodeIndex> },
-    /// It refused the operation after it had asked the `receiver` to execute it, and the receiver did so.
-    RefusedTooLate { node: NodeIndex, receiver: NodeIndex, operation: u64 },
     /// It told the client that an operation had failed, and `applier` applied the operation afterwards.
     FailedTooSoon { node: NodeIndex, operation: u64, applier: NodeIndex },
     /// It took over, and loaded a copy from `store` that lacked a change which `store` had confirmed.
     LoadedWithout { node: NodeIndex, store: NodeIndex, change: u64 },
-    /// It received a message of this kind that undoes the operation before that had taken effect, and stored nothing.
-    Unrecorded { node: NodeIndex, operation: u64, kind: SmolStr },
-    /// It gave up on the operation, and never told the node `done`, where a part of the operation had taken effect.
-    NotUndone { node: NodeIndex, operation: u64, done: NodeIndex, has_restarted: bool },
     /// It let the transaction commit, although the `other` one conflicts with it.
     BothCommitted { node: NodeIndex, operation: u64, other: u64 },
-    /// It did without the call of this kind, which it makes for other such operations.
-    SkippedCall { node: NodeIndex, operation: u64, kind: SmolStr, callee: NodeIndex },
-    /// It committed or aborted its part of a transaction without a message from anyone.
-    DecidedAlone { node: NodeIndex, operation: u64, has_committed: bool },
-    /// The `participant` stayed in doubt about a transaction, although this node had replied to it or named the transaction.
-    StayedInDoubt { node: NodeIndex, participant: NodeIndex, operation: u64 },
-    /// It never told the `participant` how a transaction ended.
-    NeverDecided { node: NodeIndex, participant: NodeIndex, operation: u64, has_restarted: bool },
     /// Its call to `failed` did not succeed, but the operation changed the node `done`. `was_first` if it had made that change before.
     HalfDone {
         node: NodeIndex,
@@ -260,8 +232,6 @@ pub enum Finding {
         failed: NodeIndex,
         was_first: bool,
     },
-    /// It asked the `receiver` to create something that no node ever deleted, and perhaps crashed soon afterwards.
-    Abandoned { node: NodeIndex, receiver: NodeIndex, kind: SmolStr, has_crashed: bool },
     /// It committed a log entry that only the `holders` had, which are no majority.
     CommittedAlone { node: NodeIndex, index: u64, holders: u32, members: u32 },
     /// It committed an entry of an earlier term by counting its copies.
@@ -313,8 +283,7 @@ impl Finding {
     fn relies_on_fault(&self) -> bool {
         matches!(
             self,
-            Self::Abandoned { has_crashed: true, .. }
-                | Self::HeldUp { .. }
+            Self::HeldUp { .. }
                 | Self::IgnoredDiskError { .. }
                 | Self::NotDurable { .. }
                 | Self::NotInvalidated { .. }

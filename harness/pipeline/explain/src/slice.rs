@@ -8,28 +8,24 @@
 //!
 //! | the checker found | module |
 //! |---|---|
-//! | a read that misses a change | `missed`, `overwritten`, `behind`, `routing`, `lineage`, `handover` |
+//! | a read that misses a change | `missed`, `overwritten`, `behind`, `routing`, `quorum`, `lineage`, `handover` |
 //! | a change that a node had, and lost | `storage` |
 //! | a read that shows what it must not | `unexpected` |
-//! | data that a background job changed | `altered` |
 //! | something that happened twice, or in the wrong order | `repeated`, `twins`, `ordering` |
-//! | more than a limit allows | `limits` |
-//! | a refused operation that stayed in effect | `undone` |
 //! | something that never happened | `unfinished`, `queues` |
-//! | two facts that contradict each other | `conflicting`, `consensus`, `quorum` |
-//! | a transaction that its nodes settle differently, or never | `commit` |
+//! | two facts that contradict each other | `conflicting`, `consensus` |
 //! | two nodes that act in one exclusive role | `leaders` |
 //! | replicas that merge to a wrong value | `merges` |
 //! | transactions that cannot all have committed | `transactions` |
 //! | clients that waited in vain | `outage` |
 //!
+//! Where several of them can explain a missing change, `patterns` lists the order in which they are tried.
+//!
 //! Those modules recognise patterns, and most bugs in a new design match none of them. Three more modules need no pattern:
 //! `frontier` finds how far a missing change got, `ways` adds the hops in between, and `suspects` decides which findings are
 //! causes in any design.
 
-mod altered;
 mod behind;
-mod commit;
 mod conflicting;
 mod consensus;
 mod content;
@@ -37,13 +33,13 @@ pub(crate) mod flow;
 mod frontier;
 mod handover;
 mod leaders;
-mod limits;
 mod lineage;
 mod merges;
 mod missed;
 mod ordering;
 mod outage;
 mod overwritten;
+mod patterns;
 mod queues;
 mod quorum;
 mod repeated;
@@ -54,7 +50,6 @@ mod suspects;
 mod tracer;
 mod transactions;
 mod twins;
-mod undone;
 mod unexpected;
 mod unfinished;
 mod visit;
@@ -74,7 +69,7 @@ const OPERATIONS_MAX: usize = 3;
 /// Whose code a run executes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// A reference design or the parts of an architecture. The blamed steps have been measured against their known bugs.
+    /// A reference design or the parts of an architecture. The patterns were written for their known bugs, so a slice may blame a step.
     BuiltIn,
     /// Any other code. Its slice blames no step, and has a cause only if that narrows the bug down to certain nodes.
     Unknown,
@@ -170,9 +165,7 @@ fn follow_answer<'a>(
             missed::follow(tracer, answer, Some(other))
         }
         None if is_counter && !is_excess(tracer.anomaly) => missed::follow(tracer, answer, None),
-        _ => {
-            unexpected::follow(tracer, answer, other).or_else(|| commit::lost_promise(tracer, None))
-        }
+        _ => unexpected::follow(tracer, answer, other),
     };
     if conclusion.is_none() && is_counter && tracer.missing.is_none() {
         return twins::follow(tracer, answer);

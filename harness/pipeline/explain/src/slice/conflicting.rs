@@ -2,13 +2,12 @@
 
 use wrack_history::fact::Reported;
 use wrack_history::slice::{Finding, Transfer};
-use wrack_history::{Fact, FactRecord, Operation};
+use wrack_history::{Fact, FactRecord, Operation, Outcome};
 
 use super::flow::{MessageId, StepId};
 use super::tracer::{Conclude, Conclusion, Tracer};
 use super::{
-    commit, consensus, leaders, limits, ordering, overwritten, queues, quorum, repeated, storage,
-    undone, unexpected, unfinished,
+    consensus, leaders, ordering, overwritten, queues, repeated, storage, unexpected, unfinished,
 };
 
 /// `other` is the operation that the fact contradicts, or that the earlier fact is about.
@@ -57,8 +56,7 @@ pub(super) fn follow<'a>(
             }
         }
         (Fact::Compared { .. }, _) => lost_update(tracer, step, operation?, earlier_step, other),
-        (Fact::Settled { .. }, _) => commit::settled(tracer, step, operation?, earlier_step),
-        (Fact::Booted { .. }, _) => return commit::lost_promise(tracer, other),
+        (Fact::Booted { .. }, _) => return None,
         (fact, _) if matches!(Reported::of(fact), Some(Reported::DeadLettered(_))) => {
             other.and_then(|change| queues::dead_letter(tracer, change))
         }
@@ -68,17 +66,13 @@ pub(super) fn follow<'a>(
         }
         (Fact::Effect { .. }, None) if operation.is_some() && operation == other => {
             half_done(tracer, step, operation?)
-                .or_else(|| undone::failed_too_soon(tracer, step, operation?))
+                .or_else(|| failed_too_soon(tracer, step, operation?))
         }
-        (Fact::Effect { .. }, _) if tracer.anomaly.code == "OVER" => {
-            limits::follow(tracer, step, operation?, other)
+        // Effects that together exceed a limit do not contradict each other.
+        (Fact::Effect { .. }, _) if tracer.anomaly.code == "OVER" => return None,
+        (Fact::Effect { .. }, Some(_)) => {
+            other.and_then(|other| storage::broken_promise(tracer, other, step))
         }
-        (Fact::Effect { .. }, Some(_)) => other.and_then(|other| {
-            storage::broken_promise(tracer, other, step).or_else(|| {
-                let later = operation.filter(|_| tracer.anomaly.code == "AGREE")?;
-                quorum::follow_disagreement(tracer, other, later)
-            })
-        }),
         (Fact::Custom { .. }, Some((FactRecord { fact: Fact::Role { .. }, .. }, _))) => {
             answered_in_role(tracer, step)
         }
@@ -164,15 +158,16 @@ fn half_done<'a>(
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
     if operation.is_ok() && unfinished::is_refused(operation) {
-        let late = undone::follow(tracer, effect, operation);
+        if let Some(refusal) = flow.visits(operation).first() {
+            tracer.show_answer(operation, refusal);
+        }
         let mut inbox = flow.inbox(flow[effect].node, ..=effect);
         let (arrival, message) =
             inbox.rfind(|(_, it)| flow[*it].operations.contains(&operation.id))?;
+        tracer.show_arrival(arrival, Some(operation.id));
         // A change that a node fetched from a feed was published before it was decided.
-        return late.or_else(|| match flow[message].call {
-            Some(_) => unexpected::published_early(tracer, arrival, operation),
-            None => limits::refused_too_late(tracer, operation, effect),
-        });
+        flow[message].call?;
+        return unexpected::published_early(tracer, arrival, operation);
     }
     if operation.is_ok() {
         return unfinished::follow(tracer, Some(operation), None);
@@ -226,6 +221,29 @@ fn half_done<'a>(
         }
         .without_step(),
     )
+}
+
+/// A node told the client that an operation had failed, and the operation took effect in a later step.
+fn failed_too_soon(
+    tracer: &mut Tracer<'_>,
+    effect: StepId,
+    failed: &Operation,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
+    // A node may also give up on its own when some other message arrives, such as one from a new leader.
+    let refusals = flow.visits(failed).into_iter().take_while(|it| flow[it.reply].is_error());
+    let decider = refusals.last().filter(|_| failed.outcome == Outcome::Fail)?;
+    if effect <= decider.answered {
+        return None;
+    }
+    tracer.show_answer(failed, &decider);
+    let finding = Finding::FailedTooSoon {
+        node: decider.node,
+        operation: failed.id,
+        applier: flow[effect].node,
+    };
+    // Either the node could not know the outcome yet, or another node ignored its decision.
+    Some(finding.without_step())
 }
 
 /// A node reported in this step that it relies on its role, which another node had taken.

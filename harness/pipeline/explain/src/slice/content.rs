@@ -78,16 +78,6 @@ pub(super) fn names_key(term: &Term, key: &str) -> bool {
     }
 }
 
-/// Whether a message has a value right beside the name of a key.
-pub(super) fn assigns(term: &Term, key: &str, value: &Value) -> bool {
-    let is_name =
-        |field: &Field| matches!(field.value, Term::Text(_)) && names_key(&field.value, key);
-    if term.fields().iter().any(is_name) {
-        return has_value(term, value);
-    }
-    term.fields().iter().any(|field| assigns(&field.value, key, value))
-}
-
 /// The numbers in a message whose labels contain one of these words.
 pub(super) fn numbers(term: &Term, words: &[&str]) -> Vec<i128> {
     let within = |field: &Field| match field.value {
@@ -100,12 +90,6 @@ pub(super) fn numbers(term: &Term, words: &[&str]) -> Vec<i128> {
 /// The first of those numbers.
 pub(super) fn number(term: &Term, words: &[&str]) -> Option<i128> {
     numbers(term, words).first().copied()
-}
-
-/// Whether a message has this number in any field.
-pub(super) fn has_number(term: &Term, number: u64) -> bool {
-    *term == Term::Integer(number.into())
-        || term.fields().iter().any(|field| has_number(&field.value, number))
 }
 
 /// Whether a message has a field with this number whose name suggests a fencing token.

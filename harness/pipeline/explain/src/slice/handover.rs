@@ -1,8 +1,8 @@
 //! A node that took over from another one lacks a change, because the copy that it loaded from their store did.
 
+use wrack_history::Operation;
 use wrack_history::duration::SECOND;
 use wrack_history::slice::Finding;
-use wrack_history::{NodeIndex, Operation};
 
 use super::content::has_entry;
 use super::flow::{MessageId, StepId};
@@ -15,13 +15,10 @@ const REPLIES_MAX: usize = 50;
 
 impl<'a> Miss<'a> {
     /// A node took over after a store had confirmed the change, and nothing that the store sent to it contained the change.
-    pub fn loaded_without(
-        &self,
-        tracer: &mut Tracer<'a>,
-        node: NodeIndex,
-        until: StepId,
-    ) -> Option<Conclusion> {
+    pub fn loaded_without(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
+        let source = self.reads.last()?;
+        let (node, until) = (source.node, source.answered);
         let decider = self.writes.iter().find(|visit| flow.are_alike(visit.node, node))?;
         let role = flow.timeline.exclusive_role(node, flow[until].ns)?;
         let mut senders = decider.replies.iter().map(|reply| flow[*reply].from);

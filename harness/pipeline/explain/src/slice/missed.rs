@@ -7,6 +7,7 @@ use super::behind::{healthy, is_usual};
 use super::content::{has_instructions, has_value, names_key};
 use super::flow::{MessageId, StepId, Trigger};
 use super::frontier::Missing;
+use super::patterns::{LOST_ELSEWHERE, WRONGLY_SERVED, first_match};
 use super::spread::{Spread, stored_value};
 use super::tracer::{Conclude, Conclusion, Tracer};
 use super::unfinished::SOON_NS;
@@ -61,22 +62,12 @@ pub(super) fn follow<'a>(
     if !flow.follows(change, read.complete.ns) {
         return None;
     }
-    let conclusion = miss
-        .deposed(tracer)
-        .or_else(|| miss.follow_lost_update(tracer))
-        .or_else(|| miss.fell_back(tracer));
-    if conclusion.is_some() {
-        return conclusion;
+    if let Some(conclusion) = first_match(WRONGLY_SERVED, tracer, &miss) {
+        return Some(conclusion);
     }
     let has_copy = !miss.has_no_copy(tracer, &source);
     let conclusion = has_copy.then(|| miss.why_absent(tracer, source.node, source.answered, 0));
-    Conclusion::best(conclusion.flatten(), || {
-        super::altered::follow_answer(tracer, read, Some(change))
-            .or_else(|| {
-                super::storage::follow(tracer, change).filter(Conclusion::is_broken_promise)
-            })
-            .or_else(|| miss.loaded_without(tracer, source.node, source.answered))
-    })
+    Conclusion::best(conclusion.flatten(), || first_match(LOST_ELSEWHERE, tracer, &miss))
 }
 
 /// The step in which a read's key was looked up: at its source, or at a store that the source asked for that key.

@@ -6,7 +6,7 @@ use wrack_history::slice::{Finding, Repeat};
 use wrack_history::term::{Shape, Term};
 use wrack_history::{Fact, NodeIndex, Operation};
 
-use super::content::{differ_in_key, names_key, part_about};
+use super::content::{differ_in_key, part_about};
 use super::flow::{MessageId, StepId, Trigger};
 use super::tracer::{Conclude, Conclusion, Tracer};
 
@@ -282,11 +282,9 @@ pub(super) fn follow(
         return Some(finding.unverified());
     }
     if let Some(operation) = operation.filter(|_| flow.covers(flow[first].ns, flow[second].ns))
-        && let Some(conclusion) = if is_handed_over {
-            left_behind(tracer, operation, [first, second])
-        } else {
-            has_relay_restarted.then(|| unrecognised(tracer, operation, [first, second])).flatten()
-        }
+        && !is_handed_over
+        && has_relay_restarted
+        && let Some(conclusion) = unrecognised(tracer, operation, [first, second])
     {
         return Some(conclusion);
     }
@@ -315,45 +313,6 @@ pub(super) fn follow(
         return Some(finding.without_step());
     }
     Some(finding.blaming(second))
-}
-
-/// The node of the first effect sent its state of the key to the node of the second one, which applied the change again.
-fn left_behind(
-    tracer: &mut Tracer<'_>,
-    operation: &Operation,
-    [first, second]: [StepId; 2],
-) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let (node, successor) = (flow[first].node, flow[second].node);
-    let (arrival, handover) = flow.inbox(successor, first..second).rfind(|(_, it)| {
-        let message = &flow[*it];
-        message.from == node
-            && message.sent > first
-            && message.operations.is_empty()
-            && names_key(message.term(), &operation.key)
-    })?;
-    let handover = flow.first_attempt(handover);
-    // A message to all peers is a part of a vote.
-    let twins =
-        flow[flow[handover].sent].sent.iter().filter(|it| flow[**it].kind == flow[handover].kind);
-    (flow[handover].sent > first && twins.count() == 1 && flow[handover].call.is_none())
-        .then_some(())?;
-    tracer.show_sending(handover, None);
-    tracer.show_arrival(arrival, None);
-    let finding = Finding::LeftBehind { node, successor, operation: operation.id };
-    // In a handover of several phases, any later phase could have carried the record of the change.
-    let has_later_phase = flow.inbox(successor, arrival..second).any(|(_, it)| {
-        let message = &flow[it];
-        message.from == node
-            && message.kind != flow[handover].kind
-            && message.operations.is_empty()
-            && message.call_number().is_some_and(|(_, is_answer)| !is_answer)
-    });
-    Some(if has_later_phase {
-        finding.without_step()
-    } else {
-        finding.blaming(flow[handover].sent)
-    })
 }
 
 /// The node that asked for the second effect had restarted, and had loaded the first one before the retry came.

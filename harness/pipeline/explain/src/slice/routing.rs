@@ -4,7 +4,7 @@ use wrack_history::slice::Finding;
 use wrack_history::{Fact, Operation};
 
 use super::content::number;
-use super::flow::{MessageId, Trigger};
+use super::flow::MessageId;
 use super::missed::Miss;
 use super::tracer::{Conclude, Conclusion, Tracer};
 
@@ -27,9 +27,6 @@ impl<'a> Miss<'a> {
         }
         if self.token_covers_change(tracer) == Some(true) {
             return None;
-        }
-        if let Some(conclusion) = self.outdated_token(tracer) {
-            return Some(conclusion);
         }
         // A gateway cannot see that a copy has lost touch with its source, so such a copy should refuse the read.
         let end = flow.first_step_from(u64::MAX);
@@ -66,32 +63,6 @@ impl<'a> Miss<'a> {
             let Fact::Effect { position, .. } = fact else { return None };
             Some(asked_for >= i128::from(*position))
         })
-    }
-
-    /// A gateway asked a copy for at least some position, and had already seen a later one in an answer with the change.
-    pub fn outdated_token(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
-        let flow = tracer.flow;
-        let [.., gateway, source] = &self.reads[..] else { return None };
-        let seen = self.shown_by.as_ref()?.reply;
-        let asked_for = number(flow[source.request].term(), &TOKENS)?;
-        let position = number(flow[seen].term(), &["position", "offset", "version"])?;
-        let has_token = |it: MessageId| {
-            flow[it].kind == flow[source.request].kind && number(flow[it].term(), &TOKENS) > Some(0)
-        };
-        // A gateway that restarts forgets in no step, and one that never names a position has nothing to forget.
-        let remembers =
-            flow.first(Trigger::Boot, gateway.node, flow[seen].sent..source.asked).is_none()
-                && flow.outbox(gateway.node, ..).any(has_token);
-        (flow[seen].to == gateway.node && asked_for < position && remembers).then_some(())?;
-        let arrival = flow[seen].arrival()?;
-        tracer.show_arrival(arrival, None);
-        tracer.show_sending(source.request, self.read.map(|read| read.id));
-        let finding = Finding::OutdatedToken {
-            node: gateway.node,
-            copy: source.node,
-            change: self.change.id,
-        };
-        Some(finding.blaming(arrival))
     }
 
     /// The source of the read had passed it on, got no answer, and answered by itself.

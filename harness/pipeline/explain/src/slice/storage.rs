@@ -5,7 +5,6 @@ use wrack_history::{Fact, NodeIndex, Operation};
 
 use super::flow::{MessageId, StepId, Trigger};
 use super::missed::Miss;
-use super::quorum::is_to_peer;
 use super::tracer::{Conclude, Conclusion, Tracer};
 
 /// Finds a node that wrote a change, lost that write to a disk error or a crash, and never received the change again.
@@ -162,7 +161,7 @@ impl<'a> Miss<'a> {
         }
         // A copy may answer at any time if the read says which position is enough.
         if self.token_covers_change(tracer) == Some(false) {
-            return self.outdated_token(tracer);
+            return None;
         }
         let end = flow.first_step_from(u64::MAX);
         let again = self.spread.arrivals(node, end).find(|step| *step > until)?;
@@ -180,7 +179,8 @@ pub(super) fn broken_promise(
     until: StepId,
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
-    let to_peer = |it: &MessageId| is_to_peer(flow, *it);
+    let to_peer =
+        |it: &MessageId| flow[*it].call.is_none() && flow.are_alike(flow[*it].from, flow[*it].to);
     let mut calls = flow.carrying(change.id).filter(|_| flow.shows_disks).filter(to_peer);
     calls.find_map(|call| {
         let visit = flow.visit(change, *flow[call].replies.first()?)?;

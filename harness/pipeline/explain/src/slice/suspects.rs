@@ -22,13 +22,10 @@ pub(super) fn suspects(finding: &Finding, events: &[Event]) -> Vec<NodeIndex> {
         }
 
         // The node contradicted what it had itself received, stored or promised.
-        Finding::Admitted { node, rival: None, .. }
-        | Finding::BothCommitted { node, .. }
+        Finding::BothCommitted { node, .. }
         | Finding::CommittedOldTerm { node, .. }
         | Finding::Contradicted { node, .. }
-        | Finding::DecidedAlone { node, .. }
         | Finding::Deposed { node, .. }
-        | Finding::Disregarded { node, .. }
         | Finding::HalfDone { node, .. }
         | Finding::IgnoredDiskError { node, .. }
         | Finding::LogsDiffer { node, .. }
@@ -40,24 +37,20 @@ pub(super) fn suspects(finding: &Finding, events: &[Event]) -> Vec<NodeIndex> {
         | Finding::NotResumed { node, .. }
         | Finding::Premature { node, .. }
         | Finding::Refilled { node, .. }
-        | Finding::RefusedTooLate { node, .. }
         | Finding::ReleasedEarly { node, .. }
         | Finding::Reloading { node, .. }
         | Finding::Reordered { node, .. }
         | Finding::StoppedMidway { node, .. }
         | Finding::Unrecognised { node, .. }
-        | Finding::Unrecorded { node, .. }
         | Finding::Unresumed { node, .. } => vec![node],
 
         // Two nodes exchanged the data directly, and either of them could have prevented the outcome.
         Finding::BlindWrite { node, store: other, .. }
         | Finding::FailedTooSoon { node, applier: other, .. }
-        | Finding::LeftBehind { node, successor: other, .. }
         | Finding::LoadedWithout { node, store: other, .. }
         | Finding::NewToken { node, receiver: other, .. }
         | Finding::NotFenced { node, former: other, .. }
         | Finding::NotRetried { node, receiver: other, .. }
-        | Finding::NotUndone { node, done: other, .. }
         | Finding::OrderDependent { node, rival: other, .. }
         | Finding::Overwritten { node, sender: other, .. }
         | Finding::PassedOver { node, receiver: other, .. }

@@ -122,18 +122,6 @@ fn follow_foreign_value(
     };
     let is_foreign = !flow.timeline.run.history.operations.iter().any(may_explain);
     (is_foreign && flow.covers(0, read.complete.ns)).then_some(())?;
-    if let Some(conclusion) = super::altered::follow_answer(tracer, read, None) {
-        return Some(conclusion);
-    }
-    let source = flow.visits(read).pop()?;
-    if let Some(reply) =
-        source.replies.last().filter(|_| source.node == node && !source.is_quorum(flow))
-    {
-        tracer.show_sending(*reply, None);
-        let finding =
-            Finding::Miscomputed { node, source: flow[*reply].from, value: read.result.clone() };
-        return Some(finding.blaming(source.answered));
-    }
     // The node may have computed the value from a wrong input, so its step is not blamed.
     Some(Finding::Invented { node, key: read.key.clone(), value: read.result.clone() }.unverified())
 }

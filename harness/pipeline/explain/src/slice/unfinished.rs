@@ -11,9 +11,8 @@ use super::content::{has_value, number, numbers};
 use super::flow::{Flow, Hop, MessageId, StepId, Trigger};
 use super::frontier::Missing;
 use super::missed::Miss;
-use super::queues::{
-    dead_letter, discarded, has_expired, is_fetch, may_have_confirmed, not_resumed, still_queued,
-};
+use super::patterns::{NEVER_FINISHED, first_match};
+use super::queues::{discarded, has_expired, is_fetch, may_have_confirmed, not_resumed};
 use super::tracer::{Conclude, Conclusion, Tracer};
 
 /// A crash within this time of a step may have cut its work short.
@@ -37,34 +36,26 @@ pub(super) fn follow<'a>(
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
     let due_step = due.and_then(|due| tracer.show_record(due));
-    let Some(change) = change else { return follow_fact(tracer, due_step?) };
-    if let Some(prepared) =
-        due_step.filter(|_| due.is_some_and(|due| matches!(due.fact, Fact::Prepared { .. })))
-    {
-        return super::commit::blocked(tracer, prepared, change);
-    }
-    if is_refused(change) {
-        return super::undone::follow(tracer, due_step?, change);
-    }
+    let Some(change) = change else {
+        let (_, request) = flow.prompted_by(due_step?)?;
+        show_request(tracer, request);
+        return None;
+    };
     let end = flow.first_step_from(u64::MAX);
+    // What is missing here is the change's undoing or its decision, and no pattern follows those.
+    if is_refused(change) || due.is_some_and(|due| matches!(due.fact, Fact::Prepared { .. })) {
+        if let Some(visit) = flow.visits(change).first() {
+            tracer.show_answer(change, visit);
+        }
+        tracer.include_operation(change, end);
+        return None;
+    }
     let miss = Miss::new(tracer, change, end);
     tracer.missing = Some(Missing { change, step: None, older: None });
-    flow.follows(change, u64::MAX).then_some(())?;
-
-    if let Some(conclusion) = dead_letter(tracer, change) {
-        return Some(conclusion);
+    if !flow.follows(change, u64::MAX) {
+        return None;
     }
-    if let Some(conclusion) =
-        miss.deposed(tracer).or_else(|| miss.lost_in_takeover(tracer, u64::MAX))
-    {
-        return Some(conclusion);
-    }
-    let conclusion = super::altered::follow_loss(tracer, change)
-        .or_else(|| miss.acknowledged_in_vain(tracer))
-        .or_else(|| super::commit::lost_promise(tracer, Some(change)))
-        .or_else(|| super::storage::follow(tracer, change))
-        .or_else(|| still_queued(tracer, change));
-    if let Some(conclusion) = conclusion.or_else(|| unconfirmed(tracer, &miss)) {
+    if let Some(conclusion) = first_match(NEVER_FINISHED, tracer, &miss) {
         return Some(conclusion);
     }
     let healthy = healthy(tracer, change);
@@ -87,28 +78,20 @@ fn is_common(healthy: &[&Operation], holds: impl Fn(&Operation) -> bool) -> bool
     count > 0 && 3 * count >= healthy.len()
 }
 
-/// A fact without an operation, such as a resource that nobody deletes: shows who asked for it and what became of that node.
-fn follow_fact(tracer: &mut Tracer<'_>, due: StepId) -> Option<Conclusion> {
+/// Shows the request behind a fact without an operation, such as a leaked resource, and whether its sender then crashed.
+fn show_request(tracer: &mut Tracer<'_>, request: MessageId) {
     let flow = tracer.flow;
-    let (_, request) = flow.prompted_by(due)?;
     tracer.show_sending(request, None);
     let (node, sent) = (flow[request].from, flow[request].sent);
-    let soon = flow.first_step_from(flow[due].ns + SOON_NS);
+    let soon = flow.first_step_from(flow[sent].ns + SOON_NS);
     tracer.include_silence(node, sent, soon);
-    let crash = flow.first(Trigger::Crash, node, sent..soon);
-    crash.iter().for_each(|crash| tracer.show_life(*crash));
-    let finding = Finding::Abandoned {
-        node,
-        receiver: flow[request].to,
-        kind: flow[request].name().clone(),
-        has_crashed: crash.is_some(),
-    };
-    // Without a crash, the mistake may as well be that no collector ever ran.
-    Some(if crash.is_some() { finding.blaming(sent) } else { finding.unverified() })
+    if let Some(crash) = flow.first(Trigger::Crash, node, sent..soon) {
+        tracer.show_life(crash);
+    }
 }
 
 /// The last node that was sent the change never confirmed it and did nothing with it, so its sender should have tried again.
-fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusion> {
+pub(super) fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusion> {
     let flow = tracer.flow;
     let change = miss.change.id;
     let last = flow

@@ -14,24 +14,14 @@ use crate::program::root;
 type Row = (&'static str, &'static str, Option<&'static str>, fn(&Failure) -> bool);
 
 #[rustfmt::skip]
-const ROWS: [Row; 17] = [
-    ("backup", "no_log_replay", Some("pod"), finds!(Finding::Altered { .. })),
+const ROWS: [Row; 7] = [
     ("backup", "no_dedupe_restore", Some("pod"), finds!(Finding::Unrecognised { .. })),
     ("event-sourcing", "early_serve", Some("view"), finds!(Finding::Reloading { .. })),
-    ("inventory", "crdt_counter", None, finds!(Finding::Admitted { .. })),
-    ("inventory", "replica_check", Some("region"), finds!(Finding::Admitted { .. })),
     ("locks", "no_ttl", None, finds!(Finding::Waiting { .. })),
     ("outbox/sale-out-of-order.toml", "apply_as_it_comes", None, finds!(Finding::Overtook { .. })),
     ("partitioned-log", "random_partition", Some("service"), finds!(Finding::Partitioned { .. })),
-    ("paxos", "ignore_highest", Some("n"), finds!(Finding::Disregarded { .. })),
-    ("pbft", "quorum_2f", Some("replica"), finds!(Finding::NoQuorum { .. })),
     ("regions", "two_homes", Some("region"), finds!(Finding::FellBack { .. })),
-    ("replicas", "forgets_what_it_read", Some("gateway"), finds!(Finding::OutdatedToken { .. })),
     ("retries/retry-storm.toml", "unbounded_queue", Some("backend"), finds!(Finding::Backlogged { .. })),
-    ("saga", "lossy_compensation", Some("orchestrator"), finds!(Finding::NotUndone { .. })),
-    ("saga/cancelled-too-early.toml", "non_commutative", Some("hotel"), finds!(Finding::Unrecorded { .. })),
-    ("schema-migration", "in_place", Some("app"), finds!(Finding::Miscomputed { .. })),
-    ("sharding", "retries_left_behind", Some("shard"), finds!(Finding::LeftBehind { .. })),
 ];
 
 #[test]
@@ -52,8 +42,6 @@ fn each_variant_has_its_finding_and_blames_the_node_with_the_bug() {
         let failure = failure.unwrap_or_else(|| panic!("{source}: {variant} lacks its finding"));
         let is_numbering = |it: char| it == '-' || it.is_ascii_digit();
         let group = failure.blamed.as_ref().map(|node| node.trim_end_matches(is_numbering));
-        // Both regions of the inventory run the same code, and check the other's items against a replica.
-        let group = group.map(|name| if matches!(name, "east" | "west") { "region" } else { name });
         assert_eq!(group, faulty, "{}", failure.description);
     }
 }
