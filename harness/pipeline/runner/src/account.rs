@@ -12,6 +12,7 @@ use wrack_plain_text::text;
 use wrack_scenario::regression::Notice;
 use wrack_scenario::{Expectation, Scenario};
 
+use crate::judge::undecided;
 use crate::vacuity::{self, Vacuity};
 use crate::watch::ASSERT;
 use crate::{actions, architecture};
@@ -76,6 +77,16 @@ pub(crate) fn close(run: &mut Run, variant: &Expectation) {
 fn derive_verdict(run: &mut Run) {
     run.verdict = run.account.verdict();
     run.doubts = run.account.doubts().filter_map(|entry| entry.reason.clone()).collect();
+}
+
+/// Makes the judgement at this position unknown, in the account as well.
+pub(crate) fn withdraw_promise(run: &mut Run, index: usize, reason: &str) {
+    let judgement = &mut run.judgements[index];
+    let judged = promise(judgement);
+    *judgement = undecided(&judgement.code, reason);
+    for entry in run.account.entries.iter_mut().filter(|entry| **entry == judged) {
+        *entry = promise(judgement);
+    }
 }
 
 pub(crate) fn promise(judgement: &Judgement) -> Entry {

@@ -33,6 +33,7 @@ mod routes;
 mod schema_tests;
 #[cfg(feature = "service")]
 mod service;
+mod short_load;
 pub mod staleness;
 pub mod states;
 pub mod swarm;

@@ -21,7 +21,8 @@ use crate::request::RunRequest;
 use crate::timing::derived;
 use crate::watch::Samples;
 use crate::{
-    Case, account, actions, architecture, demand, determinism, excerpt, functions, unsent, vacuity,
+    Case, account, actions, architecture, demand, determinism, excerpt, functions, short_load,
+    unsent, vacuity,
 };
 
 /// A line for each guarantee that is unknown.
@@ -44,7 +45,7 @@ pub(crate) fn describe_with_figures(
     let is_cut_short = is_cut_short(&record);
     let refusal = refusal(&record);
     let has_untested = vacuity::drop_untestable(scenario, &mut judgements);
-    vacuity::doubt_long_bound(scenario, &mut judgements);
+    short_load::doubt_long_bound(scenario, &mut judgements);
     let actions = actions::outcomes(scenario, &mut record);
     let derived_timers = derived::of_run(request, &record, extended_bounds);
     let Record { recording, mut faults, phases, names, clients, doubts, logs, .. } = record;
@@ -141,6 +142,7 @@ pub(crate) fn describe_with_figures(
     if is_whole && !is_cut_short && request.tests_guesses {
         architecture::guesses::withdraw_results(request, &mut run);
         architecture::tails::withdraw_results(request, &mut run);
+        short_load::withdraw_results(request, &mut run);
     }
     let figures = match is_whole && !is_cut_short && request.figures {
         true => wrack_metrics::figures::of_run(scenario, design.info, &run),

@@ -20,7 +20,6 @@ use wrack_sequential::{is_acknowledged_change, observes, only_observes};
 use crate::request::phases;
 use crate::unread_clocks::{changed_clock, is_unread};
 
-const STALE: &str = "STALE";
 /// A fault that waits for a fact can start a little late, so it may lose one part in this many of its duration.
 const CUT_ONE_IN: u64 = 20;
 /// An answer can take this long without a fault.
@@ -162,30 +161,6 @@ pub(crate) fn drop_untestable(scenario: &Scenario, judgements: &mut Vec<Judgemen
         *verdict != Verdict::Unknown || is_asked_for
     });
     judgements.len() < before
-}
-
-/// Doubts a stated staleness bound that is longer than the load, if a value was stale for much of that time. Only the end of
-/// the run may have kept it below the bound.
-pub(crate) fn doubt_long_bound(scenario: &Scenario, judgements: &mut [Judgement]) {
-    let load_ns = phases(scenario).quiet_end_ns;
-    let is_stated = scenario.architecture.is_some()
-        || scenario.guarantees.iter().any(|promise| promise.code == STALE);
-    if !is_stated || scenario.kind != ScenarioKind::File {
-        return;
-    }
-    for judgement in judgements.iter_mut().filter(|one| one.code == STALE) {
-        if let (Verdict::Valid, Some(margin)) = (judgement.verdict, judgement.margin)
-            && margin.bound >= load_ns
-            && margin.observed * 2 >= load_ns
-        {
-            judgement.doubt(format!(
-                "a read was {} stale in a load of only {}, which cannot exceed the bound of {}: lengthen `phases.quiet`",
-                short_duration(margin.observed),
-                short_duration(load_ns),
-                short_duration(margin.bound)
-            ));
-        }
-    }
 }
 
 /// Restarts after the end of the load cost no requests, so the run has not measured the whole deploy.

@@ -15,7 +15,6 @@ use wrack_history::duration::MILLISECOND;
 use wrack_history::{Operation, Run, ScenarioKind, Setting, Verdict};
 use wrack_scenario::Scenario;
 
-use crate::judge::undecided;
 use crate::request::RunRequest;
 use crate::{Case, account, result};
 
@@ -133,18 +132,8 @@ impl Checked {
                 slo.observed = format!("{}; {reason}", slo.observed);
                 (slo.met, slo.pooled) = (None, None);
             }
-            Self::Promise(index) => withdraw_promise(run, index, reason),
+            Self::Promise(index) => account::withdraw_promise(run, index, reason),
         }
-    }
-}
-
-/// Makes the judgement at this position unknown, in the account as well.
-pub(super) fn withdraw_promise(run: &mut Run, index: usize, reason: &str) {
-    let judgement = &mut run.judgements[index];
-    let judged = account::promise(judgement);
-    *judgement = undecided(&judgement.code, reason);
-    for entry in run.account.entries.iter_mut().filter(|entry| **entry == judged) {
-        *entry = account::promise(judgement);
     }
 }
 

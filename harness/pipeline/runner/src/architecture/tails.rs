@@ -12,7 +12,7 @@ use wrack_history::{Run, ScenarioKind, Verdict};
 use wrack_plain_text::text::list;
 use wrack_scenario::Scenario;
 
-use super::guesses::withdraw_promise;
+use crate::account::withdraw_promise;
 use crate::request::RunRequest;
 use crate::{Case, result};
 

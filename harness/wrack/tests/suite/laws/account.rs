@@ -233,6 +233,32 @@ fn a_staleness_bound_needs_every_writer_and_a_load_that_can_exceed_it() {
     run(" --set workload.mix.refund=0 --set cache.redis.ttl=60s").exits(2).prints("phases.quiet");
 }
 
+/// Lost invalidations leave entries stale for their whole `ttl`, so only the `ttl` may decide whether the bound can pass.
+#[test]
+fn tier_ci_the_end_of_the_load_never_makes_a_staleness_bound_pass() {
+    let folder = tempfile::tempdir().unwrap();
+    for (at, quiet, bound) in [(1, 2, 12), (9, 2, 6), (9, 4, 6), (9, 8, 6), (16, 3, 12), (9, 4, 60)]
+    {
+        for (ttl, codes) in [("1h", &[1, 2][..]), ("1500ms", &[0])] {
+            let text = format!(
+                "workload = {{ rate = '60/s', keys = 100, mix = {{ look = 9, buy = 1 }} }}
+                phases = {{ faults = '{}s', quiet = '{quiet}s' }}
+                minimum.reads = 1
+                service.api.endpoint.look.calls = [{{ read = 'db', cache = 'redis' }}]
+                service.api.endpoint.look.promises.bounded-staleness = '{bound}s'
+                service.api.endpoint.buy.calls = [{{ write = 'db' }}, {{ invalidate = 'redis' }}]
+                cache.redis.ttl = '{ttl}'
+                store.db.time = '2ms'
+                fault = [{{ kind = 'lost-invalidation', share = '100%', at = '{at}s', for = '2s' }}]",
+                at + 2
+            );
+            write(&folder, "shop.toml", &text);
+            let ran = wrack(folder.path(), "run shop.toml --keep none");
+            assert!(codes.contains(&ran.code), "{text}\n{ran}");
+        }
+    }
+}
+
 #[test]
 fn a_promise_about_all_effects_needs_to_know_whether_a_dependency_has_any() {
     let folder = tempfile::tempdir().unwrap();
