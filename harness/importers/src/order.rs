@@ -173,8 +173,8 @@ pub fn one_at_a_time(operations: &mut [Operation]) -> Option<Assumption> {
         operations[at].process = number;
     }
     let words = format!(
-        "{count} operations begin while the last one of their client may still be open: each gets \
-         a new process in the same session"
+        "operations that begin while their client may still be waiting for an earlier one \
+         ({count} in all): each gets a new process in the same session"
     );
     (count > 0).then(|| assume("processes", "go-on", words))
 }

@@ -596,9 +596,15 @@ impl Words<'_> {
                 } else {
                     format!("the request of {}", name(first))
                 };
+                // The calls of an architecture have no key unless the file sets one.
+                let lapse = if self.0.call_graph.is_some() {
+                    "without an idempotency key that marks it as a repeat"
+                } else {
+                    "with a different idempotency key"
+                };
                 worded(
                     format!(
-                        "{}{} repeated {whose} with a different idempotency key, so {} took it for a new one",
+                        "{}{} repeated {whose} {lapse}, so {} took it for a new one",
                         name(node),
                         restarted(has_restarted),
                         name(receiver)

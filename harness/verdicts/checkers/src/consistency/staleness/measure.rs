@@ -188,7 +188,7 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
     fn observed(&self, consumer_ns: Option<u64>) -> String {
         let most = self.sizes.max().max(consumer_ns.unwrap_or(0));
         // The times of a run are no round numbers, and a bound that is rounded down does not hold.
-        let is_run = !self.evidence.nodes.is_empty();
+        let is_run = !self.evidence.nodes.is_empty() || self.evidence.phases.quiet_end_ns > 0;
         let unit = if is_run { MILLISECOND } else { 1 };
         let (below, above) =
             (|ns: u64| exact(ns - ns % unit), |ns: u64| exact(ns.next_multiple_of(unit)));
