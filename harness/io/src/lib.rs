@@ -47,7 +47,7 @@ pub mod signal {
     pub use crate::simulated::signal::unix;
 }
 
-/// The common types of `tokio::net`. The TCP sockets are those of [`tcp`].
+/// The common types of `tokio::net`. The TCP sockets come from [`tcp`].
 pub mod net {
     #[cfg(not(feature = "turmoil"))]
     pub use tokio::net::{UdpSocket, lookup_host};

@@ -208,7 +208,7 @@ impl<'a> Process<'a> {
         self.send(call.request.client, Connection::carry(call.connection.clone(), answer));
     }
 
-    /// Records that a key has had an effect, in case its value is a guess. `position` is that of the link or endpoint.
+    /// Records that a key has had an effect, in case its value is a guess. `position` is the index of the link or endpoint.
     pub fn rely_on(&self, key: GuessedKey, position: usize) {
         self.deployment.rely_on(GuessPlace { key, part: self.part_id, position });
     }

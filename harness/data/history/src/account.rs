@@ -159,7 +159,7 @@ impl Entry {
 }
 
 impl Account {
-    /// The result, which is that of the worst entry.
+    /// The overall result. The worst entry decides it.
     pub fn conclusion(&self) -> Conclusion {
         self.entries.iter().map(Entry::conclusion).max().unwrap_or(Conclusion::Pass)
     }

@@ -197,7 +197,7 @@ pub struct Gate {
 }
 
 impl Gate {
-    /// Its own entries, followed by those of all groups.
+    /// The gate's own entries, followed by every group's entries.
     pub fn whole_account(&self) -> Account {
         let of_cases = self.cases.iter().flat_map(|case| &case.account.entries);
         self.account.entries.iter().chain(of_cases).cloned().collect()

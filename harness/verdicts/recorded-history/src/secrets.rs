@@ -98,7 +98,7 @@ impl Masker {
     }
 }
 
-/// In a history, a `key` is that of a store.
+/// In a history, `key` names a stored object, and is not a credential.
 fn announces_secret(name: &str) -> bool {
     name.len() >= 3 && !name.to_ascii_lowercase().starts_with("key") && is_secret_variable(name)
 }
@@ -171,7 +171,7 @@ pub(super) fn adopt_verdicts(masked: &mut Check, truth: Check) {
     rename(&mut masked.linearizations, &keys);
 }
 
-/// Replaces the masked keys in a certificate by those of its history.
+/// Replaces the masked keys in a certificate with the real keys from its history.
 pub fn reveal_keys(linearizations: &mut [Linearization], recording: &Recording) {
     if linearizations.iter().any(|one| one.key.contains(HIDDEN)) {
         let mut masked = recording.clone();

@@ -86,7 +86,7 @@ fn a_log_that_may_have_lost_a_completion_is_not_valid() {
     check_text("jepsen.log", &(log + "d\tnil\n"), &[]).exits(2).prints("missing completion");
 }
 
-/// Whatever the place of a secret and the verdict are, no output has the secret, and the verdict is that of a plain value.
+/// Wherever a secret appears, no output contains it, and masking it does not change the verdict.
 #[test]
 fn no_output_shows_a_secret_of_the_history() {
     let url = "postgresql://app:CANARY1x@db/shop";

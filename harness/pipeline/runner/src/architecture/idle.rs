@@ -11,7 +11,7 @@ use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::FaultDetail;
 use wrack_history::{Run, ScheduledFault, SmolStr, Target};
 
-/// Sets the effect of each fault that hit only idle parts to zero. `names` are those of all nodes and clients.
+/// Sets the effect of each fault that hit only idle parts to zero. `names` lists all nodes and clients.
 pub(crate) fn discount_idle_faults(
     graph: &CallGraph,
     names: &[SmolStr],

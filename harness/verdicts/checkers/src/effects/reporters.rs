@@ -67,7 +67,7 @@ pub(super) fn ambiguity(evidence: &Evidence<'_>) -> Option<String> {
     None
 }
 
-/// Whether a node's effects can stand in for those of an external service. They cannot if each handles its own operations.
+/// Whether a node's effects can stand in for an external service's effects. They cannot if each handles its own operations.
 fn can_hide(internal: &Positions, external: &Positions) -> bool {
     external.is_empty() || external.keys().any(|operation| internal.contains_key(operation))
 }

@@ -15,7 +15,7 @@ pub(super) struct Footprint {
     /// The recorded times of its first and last event, in seconds.
     first: f64,
     last: f64,
-    /// Whether these times count from long before the run, as those of a machine's clock do.
+    /// Whether these times count from long before the run, as a machine's clock does.
     has_origin: bool,
 }
 

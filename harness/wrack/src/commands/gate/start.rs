@@ -34,7 +34,7 @@ pub(super) fn verify(
     });
     let seed = options.seeds.as_ref().map_or(0, |seeds| seeds.start);
     for case in cases {
-        // In the output folder, these logs would replace those of an earlier result.
+        // In the output folder, these logs would overwrite an earlier result's logs.
         let logs =
             tempfile::tempdir().map_err(|error| Failure::file("a temporary folder", error))?;
         let scenario = &with_logs_in(logs.path(), case.scenario);
