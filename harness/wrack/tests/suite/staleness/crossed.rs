@@ -27,6 +27,8 @@ const WEAKER: &[(&[&str], &[&str])] = &[
         ],
         &["CAUS", "KST", "LIN", "MR", "MW", "RYW", "SEQ", "SUM", "WFR"],
     ),
+    // Its cached reads may be a minute behind.
+    (&["tiers"], &["STALE"]),
     // Its relays may reorder events.
     (&["outbox"], &["ORD"]),
 ];
@@ -52,8 +54,8 @@ fn scenarios(design: &DesignInfo, workload: &WorkloadInfo) -> Vec<String> {
     let mix =
         workload.functions.iter().filter(|one| **one != "cas" || design.functions.contains(one));
     let mix = mix.map(|function| format!("{function} = 1")).collect::<Vec<_>>().join(", ");
-    // The load must outlast the bound on staleness, which is 5 s in `tiers`.
-    let quiet = if design.name == "tiers" { "5s" } else { "3s" };
+    // `tiers` breaks the default staleness bound of 5 s, which a shorter load leaves undecided.
+    let quiet = if design.name == "tiers" { "10s" } else { "3s" };
     let text = |parameters| {
         format!(
             "title = \"t\"\nstory = \"s\"\nhypothesis = \"h\"\n[design]\nname = \"{}\"\n{parameters}\n\
