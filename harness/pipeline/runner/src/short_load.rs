@@ -1,4 +1,4 @@
-//! Keeps the end of the load from deciding `bounded-staleness`.
+//! Keeps the end of the load from deciding a staleness bound.
 //!
 //! A value that is still stale when the load ends might have stayed stale beyond the bound.
 
@@ -9,22 +9,20 @@ use wrack_scenario::Scenario;
 use crate::request::{RunRequest, phases};
 use crate::{Case, account, result};
 
-const STALE: &str = "STALE";
+/// The guarantees that limit how long a value may be stale.
+const CODES: [&str; 2] = ["DELTA", "STALE"];
 
-/// Whether the file itself states a bound, as opposed to one that Wrack derives for a design.
-fn states_bound(scenario: &Scenario) -> bool {
+/// Whether a judgement is about a staleness bound that the file itself states, as opposed to one that Wrack derives for a design.
+fn has_stated_bound(scenario: &Scenario, judgement: &Judgement) -> bool {
     let is_stated = scenario.architecture.is_some()
-        || scenario.guarantees.iter().any(|promise| promise.code == STALE);
-    is_stated && scenario.kind == ScenarioKind::File
+        || scenario.guarantees.iter().any(|promise| promise.code == judgement.code);
+    is_stated && scenario.kind == ScenarioKind::File && CODES.contains(&judgement.code.as_str())
 }
 
 /// Doubts a bound that is longer than the whole load, if a value was stale for much of that time.
 pub(crate) fn doubt_long_bound(scenario: &Scenario, judgements: &mut [Judgement]) {
-    if !states_bound(scenario) {
-        return;
-    }
     let load_ns = phases(scenario).quiet_end_ns;
-    for judgement in judgements.iter_mut().filter(|one| one.code == STALE) {
+    for judgement in judgements.iter_mut().filter(|one| has_stated_bound(scenario, one)) {
         if let (Verdict::Valid, Some(margin)) = (judgement.verdict, judgement.margin)
             && margin.bound >= load_ns
             && margin.observed * 2 >= load_ns
@@ -42,15 +40,25 @@ pub(crate) fn doubt_long_bound(scenario: &Scenario, judgements: &mut [Judgement]
 /// Repeats a run with a longer load if a late fault may have left a value stale, and withdraws a bound that then fails.
 pub(crate) fn withdraw_results(request: &RunRequest<'_>, run: &mut Run) {
     let scenario = request.scenario;
-    let can_be_longer = scenario.system().is_none() && scenario.operations.is_none();
-    let Some(index) = run.judgements.iter().position(|one| one.code == STALE) else { return };
+    if scenario.system().is_some() || scenario.operations.is_some() {
+        return;
+    }
+    for index in 0..run.judgements.len() {
+        if has_stated_bound(scenario, &run.judgements[index]) {
+            try_longer_load(request, run, index);
+        }
+    }
+}
+
+fn try_longer_load(request: &RunRequest<'_>, run: &mut Run, index: usize) {
+    let scenario = request.scenario;
     let Judgement { verdict: Verdict::Valid, margin: Some(margin), .. } = run.judgements[index]
     else {
         return;
     };
     let quiet_ns = scenario.phases.quiet_ns;
     let may_be_cut_off = margin.bound * 2 > quiet_ns && margin.observed * 4 >= quiet_ns;
-    if !(may_be_cut_off && can_be_longer && states_bound(scenario)) {
+    if !may_be_cut_off {
         return;
     }
     // The repeated run is at most twice as long. For a longer bound, it can only show that the staleness still grows.

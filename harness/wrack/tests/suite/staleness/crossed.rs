@@ -28,7 +28,7 @@ const WEAKER: &[(&[&str], &[&str])] = &[
         &["CAUS", "KST", "LIN", "MR", "MW", "RYW", "SEQ", "SUM", "WFR"],
     ),
     // Its cached reads may be a minute behind.
-    (&["tiers"], &["STALE"]),
+    (&["tiers"], &["DELTA", "STALE"]),
     // Its relays may reorder events.
     (&["outbox"], &["ORD"]),
 ];
