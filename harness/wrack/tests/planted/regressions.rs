@@ -15,6 +15,9 @@ const KEPT: &str = "scenarios/regressions/001-bug.toml";
 /// The variants, each with the guarantee that it violates.
 const BUGS: [[&str; 2]; 2] = [["reference", "no-lost-writes"], ["waits", "liveness"]];
 
+/// Harmless edits: the microseconds of a further step.
+const EDITS: [&str; 4] = ["9000", "15000", "30000", "60000"];
+
 /// Returns the number of tests.
 pub fn run_tests() -> usize {
     BUGS.into_iter().for_each(|bug| stays_red_until_it_is_fixed("sets", bug));
@@ -68,13 +71,18 @@ fn stays_red_until_it_is_fixed(name: &str, [variant, guarantee]: [&str; 2]) {
     let result = found.unwrap()["report"].as_str().unwrap().replace("report.html", "result.json");
     check(folder, "0", &["keep", &result, "--name", "bug"], (0, "if the exact run passes"));
     let varied = format!("does not show the violation of {guarantee}; variation");
+    // The gate fails after every edit. Which edits hide the bug from the exact run depends on the seed.
+    let hides_the_bug =
+        |edit: &&str| check(folder, edit, &["gate", KEPT], (1, guarantee)).contains(&varied);
+    let edit = EDITS.into_iter().find(hides_the_bug).expect("an edit shifts the exact run");
     for (command, code) in [(["gate", KEPT], 1), ([AS_TEST, variant], 101)] {
-        check(folder, "9000", &command, (code, &varied));
+        check(folder, edit, &command, (code, &varied));
         check(folder, FIX, &command, (0, "when it was kept, in 0 of"));
     }
 }
 
-fn check(folder: &Path, edit: &str, words: &[&str], (code, expected): (i32, &str)) {
+/// Runs this program after an edit, and returns its output.
+fn check(folder: &Path, edit: &str, words: &[&str], (code, expected): (i32, &str)) -> String {
     let mut command = Command::new(std::env::current_exe().unwrap());
     let output = command
         .current_dir(folder)
@@ -88,4 +96,5 @@ fn check(folder: &Path, edit: &str, words: &[&str], (code, expected): (i32, &str
         output.status.code() == Some(code) && text.contains(expected),
         "{edit} {words:?}: {text}"
     );
+    text
 }
