@@ -24,6 +24,8 @@ RESULT = re.compile(r"^test result: \w+\. (\d+) passed;", re.MULTILINE)
 FAILED = re.compile(r"^test (.+) \.\.\. FAILED$", re.MULTILINE)
 # The start of a failed assertion's message, which is far above the summary in a long log.
 PANIC = re.compile(r"^thread '(.+?)'.* panicked at (.+(?:\n.+){0,6})", re.MULTILINE)
+# Cargo names each test program that failed. One without Rust's harness, or one that crashed, names no test.
+FAILED_PROGRAM = re.compile(r"^error: test failed, to rerun pass `(.+)`$", re.MULTILINE)
 IGNORED = re.compile(r"^test (.+) \.\.\. ignored(?:, (.*))?$", re.MULTILINE)
 # Written by the crate wrack-skip. Rust's harness counts such a test as passed.
 NOT_RUN = re.compile(r"^not run( \(optional\))?: (.+)$", re.MULTILINE)
@@ -70,6 +72,7 @@ class Tally:
         results = RESULT.findall(step.log)
         passed = sum(map(int, results)) if results else int(step.code == 0)
         failed = FAILED.findall(step.log)
+        failed += programs_without_a_failed_test(step.log)
         if step.code != 0 and not failed:
             failed = [f"{step.name}: exit code {step.code}"]
         elif passed == 0 and not failed:
@@ -84,6 +87,16 @@ class Tally:
             (self.optional if optional else self.skipped).append(line)
         for test, reason in IGNORED.findall(step.log):
             self.skipped.append(f"{test}: {reason or 'it is marked as ignored'}")
+
+
+def programs_without_a_failed_test(log: str) -> list[str]:
+    """The test programs that failed without saying which test did."""
+    *parts, _ = FAILED_PROGRAM.split(log)
+    return [
+        f"cargo test {program}"
+        for output, program in zip(parts[::2], parts[1::2], strict=True)
+        if not FAILED.search(output)
+    ]
 
 
 def read(path: Path) -> Step:

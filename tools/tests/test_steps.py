@@ -41,6 +41,13 @@ class Steps(unittest.TestCase):
         steps = f"cargo() {{ echo '{output}'; return 101; }}; step a cargo"
         self.check(steps, (1, 1), "failed:\n  x::y\n", "1 passed, 1 failed, 0 skipped")
 
+    def test_a_program_that_names_no_failed_test_is_listed_beside_the_others(self):
+        rerun = "error: test failed, to rerun pass"
+        output = f"{rerun} `--test own`\ntest x::y ... FAILED\n{rerun} `--test suite`"
+        steps = f"cargo() {{ echo '{output}'; return 101; }}; step a cargo"
+        listed = "failed:\n  x::y\n  cargo test --test own\n"
+        self.check(steps, (1, 1), listed, "0 passed, 2 failed, 0 skipped")
+
     def test_the_message_of_a_failed_test_is_repeated(self):
         output = "test x::y ... FAILED\nthread 'x::y' (7) panicked at x.rs:3:5:\n17 timeouts\n"
         steps = f'cargo() {{ echo "{output}"; return 101; }}; step a cargo'
