@@ -24,7 +24,7 @@ RESULT = re.compile(r"^test result: \w+\. (\d+) passed;", re.MULTILINE)
 FAILED = re.compile(r"^test (.+) \.\.\. FAILED$", re.MULTILINE)
 # The start of a failed assertion's message, which is far above the summary in a long log.
 PANIC = re.compile(r"^thread '(.+?)'.* panicked at (.+(?:\n.+){0,6})", re.MULTILINE)
-# Cargo names each test program that failed. One without Rust's harness, or one that crashed, names no test.
+# A test program that crashed, or that lacks the usual harness, names no failed test.
 FAILED_PROGRAM = re.compile(r"^error: test failed, to rerun pass `(.+)`$", re.MULTILINE)
 IGNORED = re.compile(r"^test (.+) \.\.\. ignored(?:, (.*))?$", re.MULTILINE)
 # Written by the crate wrack-skip. Rust's harness counts such a test as passed.
