@@ -133,11 +133,11 @@ impl History {
             own_model,
             initial: self.initial.clone(),
         };
-        let (judgement, conflicts) = match self.time_limit {
+        let judgement = match self.time_limit {
             Some(limit) => task.judge_within(limit),
             None => task.judge(),
         };
-        Report::new(history, judgement, conflicts, self.clock.is_some())
+        Report::new(history, judgement, self.clock.is_some())
     }
 
     fn lock(&self) -> MutexGuard<'_, Record> {

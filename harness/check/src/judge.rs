@@ -8,8 +8,8 @@ use std::time::Duration;
 use std::{panic, thread};
 
 use wrack_checkers::blind_writes::uses_result;
-use wrack_checkers::{Evidence, by_code, conflicts, phrase, vacuity};
-use wrack_history::{Conflicts, History, Judgement, Operation, Settings, Value, Verdict};
+use wrack_checkers::{Evidence, by_code, phrase, vacuity};
+use wrack_history::{History, Judgement, Operation, Settings, Value, Verdict};
 use wrack_sequential::{ALL, OwnModel, Specification, observes};
 
 const CODE: &str = "LIN";
@@ -27,11 +27,11 @@ pub(crate) struct Task {
 impl Task {
     /// A search cannot be interrupted, so it gets a thread that is left behind at the limit.
     #[expect(clippy::disallowed_methods, reason = "the thread only waits out a time limit")]
-    pub fn judge_within(self, limit: Duration) -> (Judgement, Conflicts) {
+    pub fn judge_within(self, limit: Duration) -> Judgement {
         let (sender, receiver) = mpsc::channel();
         let search = thread::spawn(move || {
             let mut short = SHORT_SEARCHES.into_iter().map(|states| self.search(Some(states)));
-            let decided = short.find(|(judgement, _)| judgement.verdict != Verdict::Unknown);
+            let decided = short.find(|judgement| judgement.verdict != Verdict::Unknown);
             drop(sender.send(decided.unwrap_or_else(|| self.judge())));
         });
         match receiver.recv_timeout(limit) {
@@ -45,12 +45,12 @@ impl Task {
         }
     }
 
-    pub fn judge(&self) -> (Judgement, Conflicts) {
+    pub fn judge(&self) -> Judgement {
         self.search(None)
     }
 
     /// Searches at most this many states for each key, or the usual number.
-    fn search(&self, states_max: Option<u64>) -> (Judgement, Conflicts) {
+    fn search(&self, states_max: Option<u64>) -> Judgement {
         let Self { history, model, own_model, initial } = self;
         let own_models = own_model.as_slice();
         let specification = Specification { model, initial, own: own_models };
@@ -74,8 +74,7 @@ impl Task {
         let usual = Evidence::of_history(&history, model);
         let states_max = states_max.unwrap_or(usual.states_max);
         let evidence = Evidence { own_models, initial, states_max, ..usual };
-        let (mut judgement, conflicts) =
-            conflicts::collect(|| linearizability.judge(&evidence, &Settings::default()));
+        let mut judgement = linearizability.judge(&evidence, &Settings::default());
         if own_model.is_some() {
             // Only the built-in models say which functions are reads.
             judgement.examined.remove("reads");
@@ -94,14 +93,14 @@ impl Task {
         {
             judgement.doubt(reason);
         }
-        (judgement, conflicts)
+        judgement
     }
 }
 
-fn unknown(reason: String) -> (Judgement, Conflicts) {
+fn unknown(reason: String) -> Judgement {
     let mut judgement = Judgement::new(CODE);
     judgement.doubt(reason);
-    (judgement, Conflicts::default())
+    judgement
 }
 
 /// The operations whose results the model would ignore. A function that always echoes its argument only acknowledges it.

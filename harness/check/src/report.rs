@@ -5,7 +5,7 @@ use std::fmt::{self, Debug, Display};
 use std::sync::Arc;
 
 use wrack_checkers::{clients, explanation, phrase};
-use wrack_history::{Anomaly, Conflicts, History, Judgement, Moment, Operation, Outcome, Verdict};
+use wrack_history::{Anomaly, History, Judgement, Moment, Operation, Outcome, Verdict};
 
 /// The columns between two events of a counterexample.
 const STEP_COLUMNS: usize = 2;
@@ -17,23 +17,16 @@ const STEP_COLUMNS: usize = 2;
 pub struct Report {
     history: Arc<History>,
     judgement: Judgement,
-    #[cfg_attr(not(feature = "html"), expect(dead_code, reason = "only the page draws them"))]
-    conflicts: Conflicts,
     has_clock: bool,
 }
 
 impl Report {
-    pub(crate) fn new(
-        history: Arc<History>,
-        mut judgement: Judgement,
-        conflicts: Conflicts,
-        has_clock: bool,
-    ) -> Self {
+    pub(crate) fn new(history: Arc<History>, mut judgement: Judgement, has_clock: bool) -> Self {
         let names =
             history.operations.iter().map(|operation| (operation.process, client(operation)));
         let names = BTreeMap::from_iter(names);
         clients::rename(&mut judgement, &|process| names.get(&process).map(String::as_str));
-        Self { history, conflicts, judgement, has_clock }
+        Self { history, judgement, has_clock }
     }
 
     /// Whether the history is linearizable. It is unknown if the check could not decide, or had nothing to check.
@@ -74,7 +67,6 @@ impl Report {
             counts: self.history.counts(),
             phases: wrack_history::run::Phases { end_ns, ..Default::default() },
             judgements: vec![self.judgement.clone()],
-            conflicts: self.conflicts.clone(),
             history,
             ..Default::default()
         };

@@ -22,8 +22,8 @@ use wrack_history::served::Demand;
 use wrack_history::service_map::ServiceMap;
 use wrack_history::slo_terms::SloTerms;
 use wrack_history::{
-    Branch, Conflicts, FactRecord, History, Judgement, Picture, Run, ScenarioKind, Settings,
-    SmolStr, TypedTrace, Verdict,
+    Branch, FactRecord, History, Judgement, Picture, Run, ScenarioKind, Settings, SmolStr,
+    TypedTrace, Verdict,
 };
 
 use crate::{facts, faults};
@@ -154,8 +154,6 @@ struct RunFields {
     picture: Picture,
     #[serde(skip)]
     trace: Option<TypedTrace>,
-    #[serde(skip)]
-    conflicts: Conflicts,
     #[serde(skip)]
     call_graph: Option<Arc<CallGraph>>,
     #[serde(skip)]

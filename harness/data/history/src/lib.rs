@@ -69,7 +69,7 @@ pub mod verdict;
 pub mod waterfall;
 
 pub use catalogue::Catalogue;
-pub use conflict::{Conflict, Conflicts, Exhibit};
+pub use conflict::{Conflict, Exhibit};
 pub use fact::{Fact, FactRecord};
 pub use fault::{Fault, ScheduledFault, Target, When};
 pub use fault_kind::FaultKind;

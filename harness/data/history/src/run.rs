@@ -11,7 +11,6 @@ use crate::action::outcome::ActionOutcome;
 use crate::alert::Alert;
 use crate::call_graph::CallGraph;
 use crate::capacity::Usage;
-use crate::conflict::{Conflict, Conflicts};
 use crate::derived_timer::DerivedTimer;
 use crate::event::Event;
 use crate::fact::FactRecord;
@@ -116,8 +115,6 @@ pub struct Run {
     pub foreign: Vec<SmolStr>,
     /// The judgement of each checker.
     pub judgements: Vec<Judgement>,
-    /// What the built-in checkers object to in each anomaly. A stored result does not have it.
-    pub conflicts: Conflicts,
     /// The faults as they were injected.
     pub faults: Vec<ResolvedFault>,
     /// How each action among them ended.
@@ -199,12 +196,6 @@ impl Run {
     /// All anomalies of all checkers.
     pub fn anomalies(&self) -> impl Iterator<Item = &Anomaly> {
         self.judgements.iter().flat_map(|judgement| &judgement.anomalies)
-    }
-
-    /// The events that conflict in an anomaly of this run. `None` for users' checkers and for stored results.
-    pub fn conflict(&self, anomaly: &Anomaly) -> Option<&Conflict> {
-        let judgement = self.judgements.iter().find(|judgement| judgement.code == anomaly.code)?;
-        self.conflicts.get(judgement, anomaly)
     }
 
     /// The seed with its branches: `17`, `17@12.4s:903`.

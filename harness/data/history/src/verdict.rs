@@ -6,6 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
+use crate::Conflict;
 use crate::NodeIndex;
 use crate::gate::Unit;
 
@@ -33,7 +34,7 @@ impl fmt::Display for Verdict {
 }
 
 /// Operations that contradict a guarantee, and why.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Eq, Serialize, Deserialize)]
 pub struct Anomaly {
     /// The code of the guarantee: `LIN`, `DUP` …
     pub code: SmolStr,
@@ -53,6 +54,26 @@ pub struct Anomaly {
     /// The smallest part of the history that shows the anomaly, if the checker finds one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counterexample: Option<Counterexample>,
+    /// The events that cannot both be right. Users' checkers name none, and results do not store them.
+    #[serde(skip)]
+    pub conflict: Option<Box<Conflict>>,
+}
+
+impl Anomaly {
+    /// Whether another anomaly is about the same events, even if it describes them in other words.
+    pub fn has_subject_of(&self, other: &Self) -> bool {
+        (&self.code, self.at_ns, &self.key, &self.operations, &self.nodes)
+            == (&other.code, other.at_ns, &other.key, &other.operations, &other.nodes)
+    }
+}
+
+/// An anomaly that was stored lacks its conflict, and is still the same anomaly.
+impl PartialEq for Anomaly {
+    fn eq(&self, other: &Self) -> bool {
+        self.has_subject_of(other)
+            && self.explanation == other.explanation
+            && self.counterexample == other.counterexample
+    }
 }
 
 /// The smallest known part of a history that contradicts a guarantee on its own.
@@ -221,6 +242,11 @@ impl Judgement {
         let place = self.anomalies.partition_point(|other| time(other) <= time(&anomaly));
         self.anomalies.insert(place, anomaly);
         self.verdict = Verdict::Invalid;
+    }
+
+    /// Like [`contradict`](Self::contradict), with the events that conflict in the anomaly.
+    pub fn contradict_with(&mut self, anomaly: Anomaly, conflict: Conflict) {
+        self.contradict(Anomaly { conflict: Some(Box::new(conflict)), ..anomaly });
     }
 
     /// The verdict of each key, sorted by name.

@@ -76,12 +76,8 @@ pub enum Origin {
 }
 
 /// The slice of an anomaly of the flow's run.
-pub(crate) fn derive(
-    flow: &mut Flow<'_>,
-    anomaly: &Anomaly,
-    conflict: Option<&Conflict>,
-    origin: Origin,
-) -> Slice {
+pub(crate) fn derive(flow: &mut Flow<'_>, anomaly: &Anomaly, origin: Origin) -> Slice {
+    let conflict = anomaly.conflict.as_deref();
     flow.focus_on(conflict.and_then(|conflict| conflict.part.as_deref()));
     let mut tracer = Tracer::new(flow, anomaly);
     let mut conclusion = match conflict {

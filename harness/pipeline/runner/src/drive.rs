@@ -117,7 +117,7 @@ pub(crate) fn drive_on(
     }
     doubts.extend(unsettled);
     doubts.extend((late_ns > LATE_NS_MAX).then_some(Doubt::Stalled(late_ns)));
-    let (watched, conflicts, samples) = taken_back(watch).finish(&names, &recording.history);
+    let (watched, samples) = taken_back(watch).finish(&names, &recording.history);
     let nemesis = taken_back(nemesis);
     let heal_ns = nemesis.heal_ns();
     let faults = nemesis.finish(&recording.effects);
@@ -132,7 +132,6 @@ pub(crate) fn drive_on(
         clients: (names.len() - request.scenario.nodes.len()) as u32,
         names,
         watched,
-        conflicts,
         doubts,
         is_settled,
         ended_early,

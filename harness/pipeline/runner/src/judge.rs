@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use wrack_checkers::profile::End;
-use wrack_checkers::{Derived, Evidence, Guarantee, Judge, conflicts};
+use wrack_checkers::{Derived, Evidence, Guarantee, Judge};
 use wrack_driver::Doubt;
 use wrack_history::catalogue::{DesignInfo, defaults};
 use wrack_history::derived_timer::DerivedTimer;
@@ -150,12 +150,9 @@ pub fn applies(guarantee: &Guarantee, scenario: &Scenario, design: &DesignEntry)
 pub fn judge(
     request: &RunRequest<'_>,
     promises: &[(SmolStr, Settings)],
-    mut record: Record,
+    record: Record,
 ) -> JudgedRecord {
-    let ((judgements, extended_bounds), mut conflicts) =
-        conflicts::collect(|| judgements_and_bounds(request, promises, &record));
-    conflicts.retain_listed(&judgements);
-    record.conflicts.update(conflicts);
+    let (judgements, extended_bounds) = judgements_and_bounds(request, promises, &record);
     JudgedRecord { record, judgements, extended_bounds }
 }
 

@@ -12,7 +12,7 @@ use wrack_history::event::{Event, EventKind, LogLine};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::run::{FINAL_READER, Phases, Run};
 use wrack_history::served::Demand;
-use wrack_history::{Conflicts, FactRecord, History, Judgement, SmolStr, TypedTrace};
+use wrack_history::{FactRecord, History, Judgement, SmolStr, TypedTrace};
 use wrack_redaction::Redactor;
 use wrack_scenario::Scenario;
 use wrack_sim::record::FaultEffect;
@@ -40,8 +40,6 @@ pub struct Record {
     pub clients: u32,
     /// The guarantees that were judged fact by fact, during the run.
     pub watched: Vec<Judgement>,
-    /// The conflicts of the anomalies that have been found in it so far.
-    pub conflicts: Conflicts,
     /// Reasons why a valid verdict would be wrong.
     pub doubts: Vec<Doubt>,
     /// Whether the final reads began, with no work pending.
@@ -126,7 +124,6 @@ impl Record {
             names: nodes.to_vec(),
             clients: 0,
             watched: Vec::new(),
-            conflicts: Conflicts::default(),
             doubts: vec![refusal.into()],
             is_settled: false,
             ended_early: false,

@@ -82,7 +82,6 @@ pub(crate) fn describe_with_figures(
         left_out: scenario.subject.iter().flat_map(|one| one.left_out.clone()).collect(),
         counts: recording.history.counts(),
         judgements,
-        conflicts: record.conflicts,
         faults,
         actions,
         derived_timers,

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use wrack_checkers::{Invariant, Judge, conflicts};
-use wrack_history::{Conflicts, Fact, FactRecord, History, Judgement, Settings, SmolStr, Verdict};
+use wrack_checkers::{Invariant, Judge};
+use wrack_history::{Fact, FactRecord, History, Judgement, Settings, SmolStr, Verdict};
 use wrack_sim::Observer;
 
 use crate::Unconfirmed;
@@ -75,23 +75,17 @@ impl Watch {
         }
     }
 
-    /// The judgements of the guarantees, their conflicts, and the samples.
-    pub fn finish(
-        self,
-        names: &[SmolStr],
-        history: &History,
-    ) -> (Vec<Judgement>, Conflicts, Samples) {
+    /// The judgements of the guarantees, and the samples.
+    pub fn finish(self, names: &[SmolStr], history: &History) -> (Vec<Judgement>, Samples) {
         let judge = |(mut invariant, settings): (Box<dyn Invariant>, Settings)| {
             invariant.configure(&settings);
             invariant.judgement_with_history(names, history)
         };
         let states = self.states.map(|states| states.moments).unwrap_or_default();
-        let (judgements, conflicts) = conflicts::collect(|| {
-            let unlisted = self.unlisted_assertions.map(|mut invariant| invariant.judgement(names));
-            let failed = unlisted.filter(|judgement| judgement.verdict == Verdict::Invalid);
-            self.invariants.into_iter().map(judge).chain(failed).collect()
-        });
-        (judgements, conflicts, Samples { states, ..self.samples })
+        let unlisted = self.unlisted_assertions.map(|mut invariant| invariant.judgement(names));
+        let failed = unlisted.filter(|judgement| judgement.verdict == Verdict::Invalid);
+        let judgements = self.invariants.into_iter().map(judge).chain(failed).collect();
+        (judgements, Samples { states, ..self.samples })
     }
 }
 

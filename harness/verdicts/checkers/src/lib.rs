@@ -17,7 +17,6 @@ pub mod blind_writes;
 pub mod clients;
 #[cfg(feature = "all")]
 mod commit;
-pub mod conflicts;
 mod consistency;
 #[cfg(feature = "all")]
 mod effects;

@@ -1,6 +1,6 @@
 //! The parts of an anomaly's explanation: `Kind: what happened. Proof: times and other details`.
 //!
-//! [`Anomaly`] is a released type with a single text, so the built-in checkers store all parts in it,
+//! [`Anomaly`] has a single text, so the built-in checkers store all parts in it,
 //! and only this module takes them apart. The proof is optional. Explanations from users' checkers
 //! and from earlier releases have neither a kind nor a proof.
 
@@ -9,7 +9,7 @@ use wrack_history::Anomaly;
 /// Separates the headline from the proof.
 pub const PROOF: &str = ". Proof: ";
 
-/// Starts the message of a failed assertion that found too much. The released fact has no field for that.
+/// Starts the message of a failed assertion that found too much. The stored fact has no field for that.
 pub const EXCESS_PREFIX: &str = "too many: ";
 
 /// The kind of such an assertion.

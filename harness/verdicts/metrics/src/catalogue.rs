@@ -15,7 +15,7 @@ pub const ALL: &[&MetricInfo] = &{
     all
 };
 
-/// Each metric with its profile, for which the released [`MetricInfo`] has no field.
+/// Each metric with its profile.
 pub(super) const DEFINITIONS: &[(Profile, MetricInfo)] = &[
     (
         Profile::Requests(BadRequest::FailedWrite),

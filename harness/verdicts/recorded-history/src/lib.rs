@@ -11,7 +11,7 @@ mod times;
 use std::collections::BTreeSet;
 
 use wrack_checkers::extent::{self, Violated};
-use wrack_checkers::{Evidence, Guarantee, Levels, Timing, conflicts};
+use wrack_checkers::{Evidence, Guarantee, Levels, Timing};
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::certificate::Linearization;
 use wrack_history::check::{Assumption, Check, DELIVERIES, Recording};
@@ -141,19 +141,6 @@ pub fn doubt(check: &mut Check, verdict: Verdict, reason: &str) {
 
 /// Judges a history under the assumptions with which it was read.
 fn check_as_read(
-    path: &str,
-    recording: Recording,
-    question: &Question<'_>,
-    beside: &CheckOptions<'_>,
-) -> Check {
-    let (mut check, conflicts) =
-        conflicts::collect(|| judge_recording(path, recording, question, beside));
-    check.run.conflicts = conflicts;
-    check.run.conflicts.retain_listed(&check.run.judgements);
-    check
-}
-
-fn judge_recording(
     path: &str,
     recording: Recording,
     question: &Question<'_>,

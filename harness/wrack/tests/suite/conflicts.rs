@@ -120,7 +120,7 @@ fn key_still_fails(case: Case<'_>, run: &Run, conflict: &Conflict) -> Result<(),
 }
 
 fn check(case: Case<'_>, run: &Run, anomaly: &Anomaly) -> Result<(), String> {
-    let conflict = run.conflict(anomaly).ok_or("it has no conflict")?;
+    let conflict = anomaly.conflict.as_deref().ok_or("it has no conflict")?;
     let laws = || {
         exhibits_exist(run, conflict)?;
         agrees_with(run, anomaly, conflict)?;
@@ -335,7 +335,7 @@ fn transactions_cut_off_at_the_time_of_an_anomaly_still_violate_the_level() {
                     .unwrap()
                     .judge(&Evidence::of_history(history, model), &Settings::default())
             };
-            let (judgement, conflicts) = wrack_checkers::conflicts::collect(|| judge(&history));
+            let judgement = judge(&history);
             for anomaly in &judgement.anomalies {
                 let Some(at_ns) = anomaly.at_ns else { continue };
                 let mut cut = history.clone();
@@ -348,7 +348,7 @@ fn transactions_cut_off_at_the_time_of_an_anomaly_still_violate_the_level() {
                 assert_eq!(judge(&cut).verdict, Verdict::Invalid, "{model} {seed}: {anomaly:?}");
                 if anomaly.explanation.contains("had overwritten it") {
                     let reader = history.operations.iter().find(|one| one.complete.ns == at_ns);
-                    let conflict = conflicts.get(&judgement, anomaly).unwrap();
+                    let conflict = anomaly.conflict.as_deref().unwrap();
                     assert_eq!(conflict.offending, reader.map(Exhibit::from));
                     blamed_reads += 1;
                 }

@@ -34,7 +34,7 @@ pub(super) fn of_response(run: &Run, anomaly: &Anomaly, wrong: &Operation) -> Ex
             && !run.functions.only_reads(change)
             && !(change.function == "cas" && change.result == false.into())
     }));
-    let conflict = run.conflict(anomaly).filter(|conflict| !conflict.is_mutual);
+    let conflict = anomaly.conflict.as_deref().filter(|conflict| !conflict.is_mutual);
     let missed = conflict.and_then(|conflict| exhibited(run, conflict.contradicted.as_ref()));
     let missed = missed.filter(|earlier| must_see(run, anomaly, wrong, earlier));
     let are_all =

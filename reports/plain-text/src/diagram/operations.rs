@@ -65,7 +65,7 @@ pub fn violating<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Operation> {
     if anomaly.counterexample.as_ref().is_some_and(|proof| !proof.cycle.is_empty()) {
         return None;
     }
-    let Some(conflict) = run.conflict(anomaly) else { return dated(run, anomaly) };
+    let Some(conflict) = anomaly.conflict.as_deref() else { return dated(run, anomaly) };
     exhibited(run, conflict.offending.as_ref()).filter(|operation| operation.is_ok())
 }
 

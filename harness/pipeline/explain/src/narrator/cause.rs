@@ -75,9 +75,8 @@ pub(crate) fn find_within(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Vec<Ca
         return untested(&Timeline::from_run(run));
     }
     // A stored result lacks its conflicts.
-    let lacks_conflicts = run.anomalies().all(|anomaly| run.conflict(anomaly).is_none());
-    let judged =
-        lacks_conflicts.then(|| Run { conflicts: case.run(run.seed).conflicts, ..run.clone() });
+    let lacks_conflicts = run.anomalies().all(|anomaly| anomaly.conflict.is_none());
+    let judged = lacks_conflicts.then(|| with_conflicts(run, &case.run(run.seed)));
     let run = judged.as_ref().unwrap_or(run);
     let Some(traced) = runs::again(case, run) else { return untested(&Timeline::from_run(run)) };
     let recording = &traced.recording;
@@ -99,6 +98,18 @@ pub(crate) fn find_within(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Vec<Ca
     causes
 }
 
+/// A stored run with the conflicts that a repeated run has found. An earlier release may have worded its anomalies differently.
+fn with_conflicts(stored: &Run, repeated: &Run) -> Run {
+    let mut run = stored.clone();
+    for anomaly in run.judgements.iter_mut().flat_map(|judgement| &mut judgement.anomalies) {
+        let equal = repeated.anomalies().find(|other| *other == anomaly);
+        let same =
+            equal.or_else(|| repeated.anomalies().find(|other| other.has_subject_of(anomaly)));
+        anomaly.conflict = same.and_then(|other| other.conflict.clone());
+    }
+    run
+}
+
 /// The slice of one anomaly of a cheap run, without the reruns that test its faults. With `room_ns`, only about that much of the
 /// run is traced, as if it were a large one.
 pub fn slice_of(
@@ -115,7 +126,7 @@ pub fn slice_of(
     let recording = &traced.recording;
     let timeline = Timeline::new(run, &recording.facts, &recording.trace);
     let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
-    Some(slice::derive(&mut flow, anomaly, run.conflict(anomaly), origin))
+    Some(slice::derive(&mut flow, anomaly, origin))
 }
 
 /// The description of a broken variant, if its scenario expects this anomaly of it. The cause itself never uses it.
@@ -196,9 +207,8 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, origin: Origin) -> Ve
     let mut alike: Vec<(_, usize)> = Vec::new();
     for listed in summary::anomalies(run) {
         let place = cause::place(run, listed).expect("it is an anomaly of the run");
-        let conflict = run.conflict(listed);
         let anomaly = &identity::first_harm(listed, run);
-        let mut slice = (!is_observed).then(|| slice::derive(flow, listed, conflict, origin));
+        let mut slice = (!is_observed).then(|| slice::derive(flow, listed, origin));
         let touched = slice.as_ref().filter(|_| flow.shows_disks).map(|slice| &slice.faults[..]);
         let finding = slice.as_ref().and_then(|slice| slice.finding.as_ref()).map(discriminant);
         // The same mistake under the same faults needs no reruns of its own.

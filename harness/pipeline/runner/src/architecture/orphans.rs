@@ -8,9 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::Part;
-use wrack_checkers::{
-    ANOMALIES_MAX, Evidence, ORPHANS, VIOLATIONS, conflicts, explanation, phrase,
-};
+use wrack_checkers::{ANOMALIES_MAX, Evidence, ORPHANS, VIOLATIONS, explanation, phrase};
 use wrack_history::duration::seconds;
 use wrack_history::fact::{Reported, is_exclusive};
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement};
@@ -64,7 +62,7 @@ pub(super) fn judge(
             };
             let part = Some(store.name.clone());
             let conflict = Conflict { part, ..Conflict::between(effect, request) };
-            conflicts::contradict(&mut judgement, anomaly, conflict);
+            judgement.contradict_with(anomaly, conflict);
         }
     }
     judgement.examine("operations", evidence.history.operations.len() as u64);

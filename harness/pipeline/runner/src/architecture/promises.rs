@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::{Architecture, Part};
 use wrack_checkers::profile::End;
-use wrack_checkers::{ANOMALIES_MAX, Evidence, conflicts, explanation, extent};
+use wrack_checkers::{ANOMALIES_MAX, Evidence, explanation, extent};
 use wrack_history::account::{Entry, Subject};
 use wrack_history::{Exhibit, Judgement, ScenarioKind, Verdict};
 use wrack_scenario::Scenario;
@@ -158,7 +158,9 @@ pub(super) fn judge_part(
     place: &str,
     check: impl FnOnce() -> Judgement,
 ) -> Judgement {
-    let mut judgement = conflicts::translated(check, |anomaly, conflict| {
+    let mut judgement = check();
+    for anomaly in &mut judgement.anomalies {
+        let conflict = anomaly.conflict.get_or_insert_default();
         // The explanation of an orphan names both of its parts.
         if anomaly.code != "ORPH" {
             explanation::extend_headline(&mut anomaly.explanation, &format!(", at {place}"));
@@ -170,7 +172,7 @@ pub(super) fn judge_part(
                 outside(architecture, part, record);
             }
         }
-    });
+    }
     if let Some(reason) = &mut judgement.reason {
         *reason = format!("at {place}, {reason}");
     }

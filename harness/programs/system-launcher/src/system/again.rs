@@ -18,7 +18,7 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
     let request = RunRequest::new(Case { scenario, ..case }, stored.seed);
     let mut watch = Watch::new(&request);
     watch.facts(&stored.facts);
-    let (watched, conflicts, samples) = watch.finish(&stored.nodes, &stored.history);
+    let (watched, samples) = watch.finish(&stored.nodes, &stored.history);
     let doubts =
         stored.recorded_doubts.clone().unwrap_or_else(|| doubts_of_old_result(scenario, stored));
     let record = Record {
@@ -42,7 +42,6 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
         names: stored.nodes.clone(),
         clients: stored.clients,
         watched,
-        conflicts,
         doubts: doubts.into_iter().map(Doubt::Stored).collect(),
         is_settled: true,
         ended_early: false,

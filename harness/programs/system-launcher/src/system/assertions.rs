@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use wrack_checkers::{Evidence, by_code, conflicts};
+use wrack_checkers::{Evidence, by_code};
 use wrack_history::event::{Event, EventKind, TestOutcome};
 use wrack_history::{Fact, Judgement, Settings, Verdict};
 use wrack_runner::states::Moment;
@@ -43,9 +43,7 @@ pub(crate) fn judge_assertions(
         ..Evidence::of_history(&record.recording.history, "")
     };
     let guarantee = by_code(ASSERT).expect("it is built in");
-    let (mut judgement, conflicts) =
-        conflicts::collect(|| guarantee.judge(&evidence, &Settings::default()));
-    record.conflicts.update(conflicts);
+    let mut judgement = guarantee.judge(&evidence, &Settings::default());
     judgement.examined.clear();
     let counts = [
         ("test runs", record.events.iter().filter_map(Event::test_run).count() as u64),

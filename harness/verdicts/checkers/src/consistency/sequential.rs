@@ -36,7 +36,7 @@ use crate::explanation::PROOF;
 use crate::support::anomaly::{anomaly_among, conflict_among};
 use crate::support::unique::Unique;
 use crate::support::words::{count, list, sentence};
-use crate::{Evidence, Guarantee, Judge, conflicts};
+use crate::{Evidence, Guarantee, Judge};
 use search::{Answer, Stuck};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -81,7 +81,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     } else if let Some((anomaly, conflict)) =
         unique.as_ref().and_then(|unique| contradiction(unique, unit))
     {
-        conflicts::contradict(&mut judgement, anomaly, conflict);
+        judgement.contradict_with(anomaly, conflict);
         "order constraints"
     } else {
         conclude(&mut judgement, evidence, search::search(evidence, unique.as_ref(), &clients));
@@ -159,7 +159,7 @@ fn contradict(judgement: &mut Judgement, evidence: &Evidence<'_>, stuck: &Stuck)
         stuck.all,
         list(&told)
     );
-    conflicts::contradict(judgement, anomaly_among(&next, explanation), conflict_among(&next));
+    judgement.contradict_with(anomaly_among(&next, explanation), conflict_among(&next));
 }
 
 #[cfg(test)]

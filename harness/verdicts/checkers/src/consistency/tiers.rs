@@ -17,7 +17,7 @@ use wrack_sequential::only_observes;
 use crate::consistency::{linearizability, staleness};
 use crate::explanation::extend_headline;
 use crate::extent::census;
-use crate::{Evidence, Guarantee, Judge, StalenessSeries, conflicts};
+use crate::{Evidence, Guarantee, Judge, StalenessSeries};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -61,19 +61,14 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         judgement.examine("reads", reads as u64);
         let bound_ns = parameter.and_then(|name| settings.duration(name));
         bounds.extend(bound_ns.map(|ns| format!("{} for {function}", duration::format(ns))));
-        let tier = conflicts::translated(
-            || judge_tier(evidence, function, bound_ns),
-            |anomaly, _| {
-                anomaly.code = GUARANTEE.info.code.into();
-                extend_headline(&mut anomaly.explanation, &format!(", using {function}"));
-            },
-        );
+        let tier = judge_tier(evidence, function, bound_ns);
         observed
             .extend(tier.margin.map(|one| {
                 format!("{} for {function}", duration::beside(one.observed, one.bound))
             }));
         tier.reason.into_iter().for_each(|reason| judgement.doubt(format!("{function}: {reason}")));
-        for anomaly in tier.anomalies {
+        for mut anomaly in tier.anomalies {
+            extend_headline(&mut anomaly.explanation, &format!(", using {function}"));
             judgement.contradict(anomaly);
         }
         for mut distribution in tier.distributions {

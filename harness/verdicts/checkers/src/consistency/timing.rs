@@ -39,7 +39,7 @@ use crate::isolation::is_level;
 use crate::support::anomaly::{anomaly_among, conflict_among};
 use crate::support::changes::Kind;
 use crate::support::words::{list, told};
-use crate::{Evidence, Guarantee, Levels, conflicts, levels_beside, profile, sessions};
+use crate::{Evidence, Guarantee, Levels, levels_beside, profile, sessions};
 use events::{Clock, Events};
 use search::{Answer, Certain};
 
@@ -337,11 +337,8 @@ impl Rough<'_, '_> {
              client's own order{PROOF}it fails where {}",
             list(&told)
         );
-        conflicts::contradict(
-            judgement,
-            anomaly_among(&operations, explanation),
-            conflict_among(&operations),
-        );
+        judgement
+            .contradict_with(anomaly_among(&operations, explanation), conflict_among(&operations));
     }
 
     /// Why neither verdict is proven.

@@ -29,7 +29,7 @@ use crate::extent::census;
 use crate::phrase::place;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{node, request_of};
-use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
+use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -150,7 +150,7 @@ impl Invariant for Order {
         judgement.count_violations(self.violation_count);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
             let conflict = Conflict::between(&violation.after.record, &violation.before.record);
-            conflicts::contradict(&mut judgement, violation.anomaly(nodes, history), conflict);
+            judgement.contradict_with(violation.anomaly(nodes, history), conflict);
         }
         judgement
     }

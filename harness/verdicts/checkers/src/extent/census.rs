@@ -1,7 +1,7 @@
 //! Collects the violations that a checker finds but does not describe.
 //!
-//! `Judgement` and `Invariant` are released and have no room for them. Checkers therefore report each violation here, as they
-//! would to a log. Nothing is kept outside [`take`], and no verdict depends on this module.
+//! Checkers report each violation here, as they would to a log.
+//! Nothing is kept outside [`take`], and no verdict depends on this module.
 
 use std::cell::RefCell;
 

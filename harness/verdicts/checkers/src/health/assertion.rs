@@ -19,7 +19,7 @@ use crate::explanation::{ASSERTION_EXCESS, EXCESS_PREFIX};
 use crate::extent::census;
 use crate::support::tally::KeepFirst;
 use crate::support::words::node;
-use crate::{ANOMALIES_MAX, EXCESSES, Guarantee, Invariant, Judge, conflicts};
+use crate::{ANOMALIES_MAX, EXCESSES, Guarantee, Invariant, Judge};
 use across_nodes::AcrossNodes;
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -101,7 +101,7 @@ impl Invariant for Assertions {
                 nodes: vec![record.node],
                 ..Anomaly::default()
             };
-            conflicts::contradict(&mut judgement, anomaly, Conflict::alone(record));
+            judgement.contradict_with(anomaly, Conflict::alone(record));
         }
         judgement
     }

@@ -23,7 +23,7 @@ use wrack_history::{Anomaly, Conflict, Exhibit, Judgement, Operation, Settings, 
 
 use crate::explanation::PROOF;
 use crate::support::words::count;
-use crate::{Evidence, Guarantee, Judge, conflicts, doubted};
+use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -107,7 +107,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             at_ns: Some(from_ns),
             ..Anomaly::default()
         };
-        conflicts::contradict(&mut judgement, anomaly, conflict);
+        judgement.contradict_with(anomaly, conflict);
     }
     judgement
 }

@@ -58,7 +58,7 @@ use crate::explanation::PROOF;
 use crate::phrase::place;
 use crate::support::tally::KeepFirst;
 use crate::support::words::count;
-use crate::{Evidence, Guarantee, Judge, conflicts, doubted};
+use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -454,7 +454,7 @@ fn judge_last(
         at_ns: Some(quiet.end),
         ..Anomaly::default()
     };
-    conflicts::contradict(judgement, anomaly, Conflict::unmet(last[0]));
+    judgement.contradict_with(anomaly, Conflict::unmet(last[0]));
 }
 
 #[cfg(test)]

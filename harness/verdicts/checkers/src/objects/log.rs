@@ -53,7 +53,7 @@ use crate::support::anomaly::{anomaly_among, conflict_among, last_completion, na
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::Tally;
 use crate::support::words::{done_at, short};
-use crate::{Evidence, Guarantee, Judge, conflicts};
+use crate::{Evidence, Guarantee, Judge};
 use polls::{Entry, Followed, Handed, entries};
 use terms::Terms;
 
@@ -114,7 +114,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         *count += 1;
         if *count <= ANOMALIES_OF_KIND_MAX && judgement.anomalies.len() < ANOMALIES_MAX {
             let conflict = finding.conflict();
-            conflicts::contradict(&mut judgement, finding.anomaly(), conflict);
+            judgement.contradict_with(finding.anomaly(), conflict);
         }
     }
     doubt_misfits(&mut judgement, evidence);

@@ -23,7 +23,7 @@ use wrack_history::{Anomaly, Conflict, Fact, FactRecord, History, Judgement, Smo
 use crate::extent::census;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{node, request_of};
-use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
+use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -95,7 +95,7 @@ impl Invariant for Agreement {
         judgement.count_violations(self.violations.len() as u64);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
             let conflict = Conflict::between(&violation.other.record, &violation.first.record);
-            conflicts::contradict(&mut judgement, violation.anomaly(nodes, history), conflict);
+            judgement.contradict_with(violation.anomaly(nodes, history), conflict);
         }
         judgement
     }

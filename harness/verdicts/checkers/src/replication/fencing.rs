@@ -22,7 +22,7 @@ use crate::explanation::PROOF;
 use crate::extent::census;
 use crate::support::tally::KeepFirst;
 use crate::support::words::node;
-use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
+use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -106,7 +106,7 @@ impl Invariant for Fencing {
         }
         judgement.count_violations(self.violation_count);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
-            conflicts::contradict(&mut judgement, violation.anomaly(nodes), violation.conflict());
+            judgement.contradict_with(violation.anomaly(nodes), violation.conflict());
         }
         judgement
     }

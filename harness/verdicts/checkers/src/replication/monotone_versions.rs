@@ -18,7 +18,7 @@ use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, S
 use crate::extent::census;
 use crate::support::tally::KeepFirst;
 use crate::support::words::node;
-use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge, conflicts};
+use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -95,7 +95,7 @@ impl Invariant for Monotone {
         ));
         judgement.count_violations(self.violation_count);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
-            conflicts::contradict(&mut judgement, violation.anomaly(nodes), violation.conflict());
+            judgement.contradict_with(violation.anomaly(nodes), violation.conflict());
         }
         judgement
     }

@@ -119,7 +119,7 @@ mod tests {
     use wrack_history::{Exhibit, Operation, Setting, Settings};
 
     use crate::support::story::{effects, history};
-    use crate::{Derived, Evidence, by_code, conflicts};
+    use crate::{Derived, Evidence, by_code};
 
     /// A write: its session, its start, and the times until it is applied and then until it is acknowledged.
     type Write = (u32, u64, u64, u64);
@@ -165,10 +165,9 @@ mod tests {
             let evidence = Evidence { derived, ..Evidence::of_history(&history, "register") };
             let settings = Settings::default().with("bound", Setting::Duration(0));
             for code in ["LIN", "MR", "RYW", "STALE"] {
-                let judge = || by_code(code).unwrap().judge(&evidence, &settings);
-                let (judgement, conflicts) = conflicts::collect(judge);
+                let judgement = by_code(code).unwrap().judge(&evidence, &settings);
                 for anomaly in &judgement.anomalies {
-                    let conflict = conflicts.get(&judgement, anomaly).unwrap();
+                    let conflict = anomaly.conflict.as_deref().unwrap();
                     let (Some(Exhibit::Operation(read)), Some(Exhibit::Operation(missed))) =
                         (&conflict.offending, &conflict.contradicted)
                     else {

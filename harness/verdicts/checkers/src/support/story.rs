@@ -179,10 +179,9 @@ impl Case<'_> {
             states_max: 100_000,
             ..Evidence::of_history(&history, self.model)
         };
-        let (judgement, conflicts) =
-            crate::conflicts::collect(|| self.guarantee.judge(&evidence, &self.settings));
+        let judgement = self.guarantee.judge(&evidence, &self.settings);
         for anomaly in &judgement.anomalies {
-            assert!(conflicts.get(&judgement, anomaly).is_some(), "no conflict for {anomaly:?}");
+            assert!(anomaly.conflict.is_some(), "no conflict for {anomaly:?}");
         }
         judgement
     }

@@ -10,7 +10,7 @@ use crate::explanation::is_excess;
 use crate::extent::census;
 pub(crate) use crate::support::anomaly::some_ids;
 use crate::support::words::list;
-use crate::{ANOMALIES_MAX, UNLISTED_ANOMALIES, VIOLATIONS, conflicts};
+use crate::{ANOMALIES_MAX, UNLISTED_ANOMALIES, VIOLATIONS};
 
 pub(crate) trait KeepFirst {
     /// Adds an anomaly, and keeps the first [`ANOMALIES_MAX`] in time, in whatever order they are found.
@@ -24,7 +24,7 @@ pub(crate) trait KeepFirst {
 impl KeepFirst for Judgement {
     fn keep_first(&mut self, anomaly: Anomaly, conflict: Conflict) {
         census::note_anomaly(&anomaly);
-        conflicts::contradict(self, anomaly, conflict);
+        self.contradict_with(anomaly, conflict);
         if self.anomalies.len() > ANOMALIES_MAX {
             self.examine(UNLISTED_ANOMALIES, 1);
         }

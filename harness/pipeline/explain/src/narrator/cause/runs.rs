@@ -64,7 +64,7 @@ pub(super) fn around_anomalies(run: &Run, room_ns: u64) -> Vec<(u64, u64)> {
     let turns_ns = Vec::from_iter(turns.map(|record| record.ns));
     for anomaly in summary::anomalies(run) {
         let at_ns = time_of(run, anomaly);
-        let conflict = run.conflict(anomaly);
+        let conflict = anomaly.conflict.as_deref();
         let exhibits = conflict.into_iter().flat_map(|conflict| conflict.exhibits());
         let times = exhibits.filter_map(|exhibit| match exhibit {
             Exhibit::Operation(id) => Some(run.history.operation(*id)?.invoke.ns),

@@ -16,7 +16,7 @@ impl<'a> Builder<'a> {
         if self.anomaly.code == EXIT {
             return self.add_exit();
         }
-        let Some(conflict) = self.timeline.run.conflict(self.anomaly) else { return };
+        let Some(conflict) = self.anomaly.conflict.as_deref() else { return };
         let Some(Exhibit::Fact(witness)) = &conflict.offending else { return };
         let earlier = match &conflict.contradicted {
             Some(Exhibit::Fact(earlier)) => Some(earlier),

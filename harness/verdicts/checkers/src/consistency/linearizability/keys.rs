@@ -18,9 +18,9 @@ pub(super) fn map<T: Sync, R: Send>(
 ) -> Vec<R> {
     #[cfg(feature = "all")]
     if items.len() > 1 && operations >= PARALLEL_MIN {
-        // While it waits, this thread may work on another run, whose conflicts and violations must stay apart.
+        // While it waits, this thread may work on another run, whose violations must stay apart.
         let all = || items.par_iter().map(work).collect();
-        return crate::conflicts::collect(|| crate::extent::census::take(all).0).0;
+        return crate::extent::census::take(all).0;
     }
     let _ = operations;
     items.iter().map(work).collect()

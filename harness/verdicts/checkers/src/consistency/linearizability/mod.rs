@@ -114,7 +114,7 @@ use wrack_sequential::queue::Queue;
 use wrack_sequential::stack::Stack;
 use wrack_sequential::{Model, ModelError, Specification, is_ok_observation};
 
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, conflicts};
+use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 use call::{Answer, Decision, Task, calls};
 use recorded::Recorded;
 use search::by_search;
@@ -183,7 +183,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             explain::explain(operations, &small, applied)
         });
         for (anomaly, conflict) in anomalies {
-            conflicts::contradict(&mut judgement, anomaly, conflict);
+            judgement.contradict_with(anomaly, conflict);
         }
     }
     judgement.algorithm = describe(&algorithms);

@@ -28,7 +28,7 @@ use crate::phrase::call;
 use crate::support::anomaly::{conflict_among, named_key};
 use crate::support::tally::{KeepFirst, Sizes, Tally, some_ids};
 use crate::support::words::{Moments, list, noun, of, sentence};
-use crate::{Evidence, conflicts, doubted};
+use crate::{Evidence, doubted};
 
 /// From when on a version is old.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -211,13 +211,12 @@ fn contradicting_changes<'a>(
 ) -> (Vec<&'a Operation>, Conflict) {
     let changes = key.changes.iter().map(|change| change.operation);
     let history = History { operations: changes.clone().cloned().collect(), nemesis: Vec::new() };
-    let judge =
-        || linearizability::GUARANTEE.judge(&evidence.with_history(&history), &Settings::default());
-    let (judgement, conflicts) = conflicts::collect(judge);
+    let judgement =
+        linearizability::GUARANTEE.judge(&evidence.with_history(&history), &Settings::default());
     let Some(anomaly) = judgement.anomalies.first() else {
         return (changes.filter(|change| change.function == "cas").collect(), Conflict::default());
     };
-    let conflict = conflicts.get(&judgement, anomaly).cloned().unwrap_or_default();
+    let conflict = anomaly.conflict.as_deref().cloned().unwrap_or_default();
     (changes.filter(|change| anomaly.operations.contains(&change.id)).collect(), conflict)
 }
 

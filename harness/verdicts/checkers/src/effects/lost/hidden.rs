@@ -11,7 +11,6 @@ use wrack_sequential::{is_acknowledged_change, is_declined_delete, is_removal, m
 use super::lineage::{self, Fate};
 use super::{Losses, UNVERIFIED_WRITES, adds};
 use crate::Evidence;
-use crate::conflicts;
 use crate::explanation::PROOF;
 use crate::phrase::request;
 use crate::support::anomaly::named_key;
@@ -57,7 +56,7 @@ pub(super) fn judge<'a>(
     }
     if !lost.is_empty() && judgement.anomalies.is_empty() {
         lost.order_by(|write| write.complete);
-        conflicts::contradict(judgement, anomaly(&lost), Conflict::unmet(lost[0]));
+        judgement.contradict_with(anomaly(&lost), Conflict::unmet(lost[0]));
     }
 }
 

@@ -6,7 +6,6 @@ use wrack_history::duration::seconds;
 use wrack_history::fact::Reported;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, SmolStr, Value};
 
-use crate::conflicts;
 use crate::extent::census;
 use crate::support::words::{node, short};
 
@@ -97,11 +96,7 @@ impl Clash {
         nodes.dedup();
         let anomaly =
             Anomaly { explanation, at_ns: Some(self.later.ns), nodes, ..Anomaly::default() };
-        conflicts::contradict(
-            judgement,
-            anomaly,
-            Conflict::between(&self.later, &self.earlier).mutual(),
-        );
+        judgement.contradict_with(anomaly, Conflict::between(&self.later, &self.earlier).mutual());
     }
 }
 

@@ -10,7 +10,6 @@ use wrack_history::{Anomaly, Conflict, Judgement};
 
 use super::reasons;
 use crate::Evidence;
-use crate::conflicts;
 use crate::explanation::extend_headline;
 
 /// A shorter collapse at the end of the load may be an ordinary election.
@@ -34,7 +33,7 @@ pub(super) fn judge(
         if lasted_ns >= within_ns {
             let conflict =
                 collapse.failed.first().map(|first| Conflict::unmet(*first)).unwrap_or_default();
-            conflicts::contradict(judgement, anomaly(&collapse, period, within_ns), conflict);
+            judgement.contradict_with(anomaly(&collapse, period, within_ns), conflict);
             return;
         }
         let outlasts_load = !collapse.is_over && period.end >= evidence.phases.quiet_end_ns;

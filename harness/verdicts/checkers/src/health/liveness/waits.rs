@@ -7,7 +7,7 @@ use wrack_history::{Anomaly, Conflict, Exhibit, Judgement, Operation};
 
 use crate::support::anomaly::named_key;
 use crate::support::words::{count, node};
-use crate::{Evidence, conflicts, phrase};
+use crate::{Evidence, phrase};
 
 /// Whether the system has served an operation that Wrack repeated.
 pub(super) fn has_recovered(evidence: &Evidence<'_>) -> bool {
@@ -37,11 +37,7 @@ pub(super) fn judge(judgement: &mut Judgement, evidence: &Evidence<'_>, within_n
         if !judgement.anomalies.is_empty() {
             break;
         } else if is_long && !may_be_intended {
-            conflicts::contradict(
-                judgement,
-                of_outage(outage, operation),
-                Conflict::unmet(operation),
-            );
+            judgement.contradict_with(of_outage(outage, operation), Conflict::unmet(operation));
         } else if !outage.is_over {
             judgement.doubt(format!(
                 "{} still failed when the run ended: {}",
@@ -59,7 +55,7 @@ pub(super) fn judge(judgement: &mut Judgement, evidence: &Evidence<'_>, within_n
         }));
     if let Some(anomaly) = of_hangs(&hangs, evidence).filter(|_| judgement.anomalies.is_empty()) {
         let conflict = Conflict::unmet(Exhibit::Operation(anomaly.operations[0]));
-        conflicts::contradict(judgement, anomaly, conflict);
+        judgement.contradict_with(anomaly, conflict);
     }
 }
 

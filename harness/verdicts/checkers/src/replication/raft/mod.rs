@@ -60,7 +60,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Conflict, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
 
 use crate::support::tally::KeepFirst;
-use crate::{Guarantee, Invariant, Judge, conflicts};
+use crate::{Guarantee, Invariant, Judge};
 use elections::{Elections, Leader};
 use entries::{Entries, Known};
 use log::{Chain, Entry, Log};
@@ -241,7 +241,7 @@ impl Invariant for Raft {
         let counts = |one: &&Violation| self.early || !one.property.can_be_harmless();
         for violation in self.violations.iter().filter(counts) {
             let conflict = Conflict::new(&violation.record, violation.contradicted.as_ref());
-            conflicts::contradict(&mut judgement, violation.anomaly(nodes), conflict);
+            judgement.contradict_with(violation.anomaly(nodes), conflict);
         }
         judgement
     }
