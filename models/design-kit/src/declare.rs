@@ -7,7 +7,7 @@ use std::task::Poll;
 
 use wrack_history::catalogue::numbered_nodes;
 pub use wrack_history::catalogue::{DesignInfo, ParameterInfo, Tolerance, VariantInfo};
-pub use wrack_history::typed_trace::MessageContent;
+pub use wrack_history::trace::MessageContent;
 use wrack_history::{Setting, SmolStr};
 pub use wrack_history::{Settings, TracedMessage};
 pub use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};

@@ -5,7 +5,7 @@ use std::fmt::{self, Debug};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wrack_history::term::Term;
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_history::{SmolStr, TracedMessage};
 use wrack_sim::describe::operations_in;
 

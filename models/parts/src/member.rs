@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use wrack_architecture::PartKind;
 use wrack_history::TracedMessage;
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_sim::client::ClientPlan;
 use wrack_sim::node::TimerCode;
 use wrack_sim::node::guest::GUEST_TIMER;

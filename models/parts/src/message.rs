@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_history::term::Term;
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_history::{NodeIndex, SmolStr, TracedMessage, Value};
 use wrack_sim::{MessageClass, Request, Tag, Wire};
 

@@ -8,9 +8,9 @@
 use std::collections::BTreeMap;
 
 use wrack_history::sort::OrderBy;
-use wrack_history::typed_trace::{EventContent, MessageContent};
+use wrack_history::trace::{EventContent, MessageContent};
 use wrack_history::{
-    NodeIndex, Operation, Run, SmolStr, TraceEvent, TraceKind, TracedMessage, TypedTrace,
+    NodeIndex, Operation, Run, SmolStr, Trace, TraceEvent, TraceKind, TracedMessage,
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,7 +84,7 @@ struct TraceReader<'a> {
 }
 
 impl<'a> TraceReader<'a> {
-    fn over(trace: &TypedTrace, run: &'a Run) -> Messages {
+    fn over(trace: &Trace, run: &'a Run) -> Messages {
         let (messages, places) = Default::default();
         let (operations, nodes) = (&run.history.operations, run.nodes.len());
         let (causes, open) = (vec![Cause::Unknown; nodes], vec![BTreeMap::new(); nodes]);
@@ -168,7 +168,7 @@ impl<'a> TraceReader<'a> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Outcome, Run, TraceEvent, TraceKind, TypedTrace, Value};
+    use wrack_history::{Operation, Outcome, Run, Trace, TraceEvent, TraceKind, Value};
 
     use super::{Cause, Messages, TracedMessage};
 
@@ -200,10 +200,10 @@ mod tests {
         let mut run = Run { nodes: vec!["n1".into(), "client-1".into()], ..Run::default() };
         run.history.operations = (0..operations).map(operation).collect();
         let retry = TracedMessage { kind: "Request".into(), operations: vec![0] };
-        run.trace = Some(TypedTrace {
+        run.trace = Some(Trace {
             events: events.to_vec(),
             messages: [(RETRY, retry)].into(),
-            ..TypedTrace::default()
+            ..Trace::default()
         });
         Messages::of(&run)
     }

@@ -5,7 +5,7 @@ mod tracks;
 
 use std::collections::BTreeMap;
 
-use wrack_history::TypedTrace;
+use wrack_history::Trace;
 use wrack_history::picture::{self};
 use wrack_history::{Moment, NodeIndex, Operation, Run};
 
@@ -117,7 +117,7 @@ fn slice(run: &Run, event: &Event) -> Slice {
 }
 
 fn syncs(run: &Run) -> impl Iterator<Item = Event> {
-    run.trace.iter().flat_map(TypedTrace::syncs).map(|sync| events::sync(&sync))
+    run.trace.iter().flat_map(Trace::syncs).map(|sync| events::sync(&sync))
 }
 
 fn event_of(message: &Message) -> Event {

@@ -2,7 +2,7 @@
 
 use wrack_history::monitoring::Observation;
 use wrack_history::sort::OrderBy;
-use wrack_history::typed_trace::ControlContent;
+use wrack_history::trace::ControlContent;
 use wrack_history::{FaultKind, NodeIndex};
 use wrack_scenario::Change;
 

@@ -11,7 +11,7 @@ use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::duration::SECOND;
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::picture::Series;
-use wrack_history::{Catalogue, Fact, FactRecord, Run, TraceEvent, TraceKind, TypedTrace};
+use wrack_history::{Catalogue, Fact, FactRecord, Run, Trace, TraceEvent, TraceKind};
 use wrack_plain_text::gauge::Gauge;
 use wrack_reports::{csv, grafana, openmetrics, openslo, otlp};
 use wrack_scenario::{Bound, Objective, Slices, read_openslo};
@@ -203,7 +203,7 @@ fn traced() -> Run {
         event(4, TraceKind::Deliver, client, 0, 11),
         event(4, TraceKind::Complete, client, client, 0),
     ];
-    run.trace = Some(TypedTrace { events, ..TypedTrace::default() });
+    run.trace = Some(Trace { events, ..Trace::default() });
     run
 }
 

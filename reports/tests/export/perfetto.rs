@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use wrack_history::typed_trace::EventContent;
-use wrack_history::{Moment, Run, TraceEvent, TraceKind, TracedMessage, TypedTrace};
+use wrack_history::trace::EventContent;
+use wrack_history::{Moment, Run, Trace, TraceEvent, TraceKind, TracedMessage};
 
 use crate::sample;
 
@@ -96,11 +96,11 @@ fn a_message_has_a_flow_to_each_delivery() {
     let content = |event: TraceEvent| {
         if event.kind == Synced { EventContent::Sync(Ok(())) } else { EventContent::Plain }
     };
-    let trace = TypedTrace {
+    let trace = Trace {
         events: events.map(event).into(),
         contents: events.map(event).map(content).into(),
         messages: [(1, message("SET k0 7")), (2, message("OK"))].into(),
-        ..TypedTrace::default()
+        ..Trace::default()
     };
     let run = Run { nodes: vec!["a".into(), "b".into()], trace: Some(trace), ..Run::default() };
     let mut lines = slices(&run);

@@ -22,8 +22,8 @@ use wrack_history::served::Demand;
 use wrack_history::service_map::ServiceMap;
 use wrack_history::slo_terms::SloTerms;
 use wrack_history::{
-    Branch, FactRecord, History, Judgement, Picture, Run, ScenarioKind, Settings, SmolStr,
-    TypedTrace, Verdict,
+    Branch, FactRecord, History, Judgement, Picture, Run, ScenarioKind, Settings, SmolStr, Trace,
+    Verdict,
 };
 
 use crate::{facts, faults};
@@ -153,7 +153,7 @@ struct RunFields {
     #[serde(skip)]
     picture: Picture,
     #[serde(skip)]
-    trace: Option<TypedTrace>,
+    trace: Option<Trace>,
     #[serde(skip)]
     call_graph: Option<Arc<CallGraph>>,
     #[serde(skip)]

@@ -63,7 +63,6 @@ pub mod term;
 pub mod text;
 pub mod trace;
 pub mod truth;
-pub mod typed_trace;
 pub mod value;
 pub mod verdict;
 pub mod waterfall;
@@ -81,9 +80,8 @@ pub use seed::{Branch, Seed};
 pub use setting::{Setting, Settings};
 pub use smol_str::SmolStr;
 pub use swarm::Swarm;
-pub use trace::{TraceEvent, TraceKind, TracedMessage};
+pub use trace::{Trace, TraceEvent, TraceKind, TracedMessage};
 pub use truth::Truth;
-pub use typed_trace::TypedTrace;
 pub use value::Value;
 pub use verdict::{Anomaly, Distribution, Judgement, Share, Verdict};
 

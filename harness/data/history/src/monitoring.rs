@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::duration::MILLISECOND;
 use crate::event::LogLine;
 use crate::extent::Mark;
-use crate::typed_trace::ControlContent;
+use crate::trace::ControlContent;
 use crate::{NodeIndex, Run};
 
 /// The length of the intervals in which messages are counted.

@@ -12,7 +12,7 @@ use crate::event::{
 };
 use crate::stack::{FaultBacktrace, Frame, MissingFrames, Passed, Stack};
 use crate::term::Term;
-use crate::typed_trace::{EventContent, MessageContent};
+use crate::trace::{EventContent, MessageContent};
 use crate::{Fact, Value};
 
 /// Returns what a text becomes.

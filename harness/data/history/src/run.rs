@@ -25,7 +25,7 @@ use crate::seed::{Branch, Seed};
 use crate::served::Demand;
 use crate::service_map::ServiceMap;
 use crate::slo_terms::SloTerms;
-use crate::typed_trace::TypedTrace;
+use crate::trace::Trace;
 use crate::verdict::{Anomaly, Judgement, Verdict};
 
 /// The names of the clients that read the final state begin with this.
@@ -178,7 +178,7 @@ pub struct Run {
     /// Data for the charts of a report, stored in its own file.
     pub picture: Picture,
     /// The trace, if it was requested.
-    pub trace: Option<TypedTrace>,
+    pub trace: Option<Trace>,
 }
 
 /// What a run has measured for the charts of its report.

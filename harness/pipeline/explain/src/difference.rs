@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::SmolStr;
 use wrack_history::duration::seconds;
 use wrack_history::fault::ResolvedFault;
-use wrack_history::{Judgement, Operation, Run, TypedTrace};
+use wrack_history::{Judgement, Operation, Run, Trace};
 use wrack_plain_text::operation::sentence;
 use wrack_plain_text::text;
 use wrack_runner::determinism;
@@ -40,8 +40,8 @@ pub fn differences(a: &Run, b: &Run) -> Vec<String> {
 }
 
 /// The first event that differs, with the one before it; `None` if the traces are equal. Nodes have these names.
-pub fn first_event(a: &TypedTrace, b: &TypedTrace, names: &[SmolStr]) -> Option<Vec<String>> {
-    let line = |trace: &TypedTrace, index: usize| match index < trace.events.len() {
+pub fn first_event(a: &Trace, b: &Trace, names: &[SmolStr]) -> Option<Vec<String>> {
+    let line = |trace: &Trace, index: usize| match index < trace.events.len() {
         true => determinism::line(trace, index, names),
         false => "the trace has ended".into(),
     };
@@ -136,7 +136,7 @@ fn operations(a: &Run, b: &Run) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::typed_trace::EventContent;
+    use wrack_history::trace::EventContent;
     use wrack_history::{TraceEvent, TraceKind};
 
     use super::*;
@@ -153,13 +153,13 @@ mod tests {
     #[test]
     fn the_first_event_that_differs_is_shown_with_the_one_before() {
         let event = |ns| TraceEvent { ns, detail: 0, kind: TraceKind::Timer, node: 0, peer: 0 };
-        let trace = |times: &[u64]| TypedTrace {
+        let trace = |times: &[u64]| Trace {
             events: times.iter().map(|ns| event(*ns)).collect(),
             contents: times
                 .iter()
                 .map(|ns| EventContent::Timer(format!("at {ns}").into()))
                 .collect(),
-            ..TypedTrace::default()
+            ..Trace::default()
         };
         assert_eq!(first_event(&trace(&[1, 2]), &trace(&[1, 2]), &[]), None);
         let lines = first_event(&trace(&[1, 2, 3]), &trace(&[1, 2]), &[]).unwrap();

@@ -189,7 +189,7 @@ fn is_turning(fact: &Fact) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{TracedMessage, TypedTrace};
+    use wrack_history::{Trace, TracedMessage};
 
     use super::*;
 
@@ -204,7 +204,7 @@ mod tests {
             event(4, TraceKind::Timer, 0, 0),
         ];
         let messages = [(0, TracedMessage { kind: "Vote".into(), operations: Vec::new() })].into();
-        let trace = Some(TypedTrace { events, messages, ..TypedTrace::default() });
+        let trace = Some(Trace { events, messages, ..Trace::default() });
         let run = Run { nodes: vec!["n1".into(), "n2".into()], trace, ..Run::default() };
         let arrived = "n2 receives Vote from n1; a timer of n2 fires".to_owned();
         let synced = "n2 completes a disk sync".to_owned();

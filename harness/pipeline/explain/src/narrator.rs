@@ -28,8 +28,7 @@ use wrack_history::call_graph::PartType;
 use wrack_history::event::Event;
 use wrack_history::fact::is_exclusive;
 use wrack_history::{
-    Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr, TraceEvent, TraceKind,
-    TypedTrace,
+    Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr, Trace, TraceEvent, TraceKind,
 };
 use wrack_plain_text::text;
 use wrack_runner::excerpt::SHOWN_MAX;
@@ -39,7 +38,7 @@ use wrack_runner::fault_profile::FaultProfile;
 pub struct Timeline<'a> {
     pub(crate) run: &'a Run,
     pub(crate) facts: &'a [FactRecord],
-    pub(crate) trace: &'a TypedTrace,
+    pub(crate) trace: &'a Trace,
     /// The facts by which nodes took a role, or lost it by a crash.
     role_changes: Vec<&'a FactRecord>,
     /// The node that a client saw answer, by operation.
@@ -71,12 +70,12 @@ impl<'a> Role<'a> {
 impl<'a> Timeline<'a> {
     /// The timeline of the facts and the trace that the run has kept.
     pub fn from_run(run: &'a Run) -> Self {
-        static EMPTY: LazyLock<TypedTrace> = LazyLock::new(TypedTrace::default);
+        static EMPTY: LazyLock<Trace> = LazyLock::new(Trace::default);
         Self::new(run, &run.facts, run.trace.as_ref().unwrap_or(&EMPTY))
     }
 
     /// The timeline of a run with the facts and the trace of its record.
-    pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a TypedTrace) -> Self {
+    pub fn new(run: &'a Run, facts: &'a [FactRecord], trace: &'a Trace) -> Self {
         let changes_role =
             |one: &&FactRecord| matches!(one.fact, Fact::Role { .. } | Fact::Crashed);
         let responder = |event: &Event| Some((event.answered()?, event.node));

@@ -1,12 +1,12 @@
 //! The revision of reproducible runs, and traces as text, to find the first difference.
 
 use wrack_history::duration::seconds;
-use wrack_history::{SmolStr, TypedTrace, typed_trace};
+use wrack_history::{SmolStr, Trace, trace};
 
 /// One event of a trace as a line, in a run whose nodes have these names.
-pub fn line(trace: &TypedTrace, index: usize, names: &[SmolStr]) -> String {
+pub fn line(trace: &Trace, index: usize, names: &[SmolStr]) -> String {
     let event = &trace.events[index];
-    let text = trace.contents.get(index).map(|content| typed_trace::line(event, content, names));
+    let text = trace.contents.get(index).map(|content| trace::line(event, content, names));
     let text = text.unwrap_or_default();
     format!("{} {:?} {text} [{:016x}]", seconds(event.ns), event.kind, event.detail)
 }

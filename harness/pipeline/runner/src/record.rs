@@ -12,7 +12,7 @@ use wrack_history::event::{Event, EventKind, LogLine};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::run::{FINAL_READER, Phases, Run};
 use wrack_history::served::Demand;
-use wrack_history::{FactRecord, History, Judgement, SmolStr, TypedTrace};
+use wrack_history::{FactRecord, History, Judgement, SmolStr, Trace};
 use wrack_redaction::Redactor;
 use wrack_scenario::Scenario;
 use wrack_sim::record::FaultEffect;
@@ -155,7 +155,7 @@ struct Recorded {
     history: History,
     facts: Vec<FactRecord>,
     sometimes: BTreeMap<SmolStr, u64>,
-    trace: TypedTrace,
+    trace: Trace,
     trace_hash: u64,
     messages: u64,
     peer_messages: Option<u64>,

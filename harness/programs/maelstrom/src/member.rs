@@ -1,6 +1,6 @@
 //! A member of the simulated cluster.
 
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_sim::node::MessageClass;
 use wrack_sim::wire::ClientProtocol;
 use wrack_sim::{Client, Control, Cx, Node, NodeId, Wire};

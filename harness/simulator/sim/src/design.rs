@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use wrack_history::action::{VARIANT, changes_in};
 use wrack_history::catalogue::DesignInfo;
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_history::{Settings, SmolStr, TracedMessage};
 
 use crate::node::{Node, NodeId, Payload};

@@ -1,7 +1,7 @@
 //! A member of a cluster: a server of the design, or a client that sends it requests.
 
 use wrack_history::TracedMessage;
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 
 use crate::client::Client;
 use crate::design::Design;

@@ -3,7 +3,7 @@
 use rustc_hash::FxHashMap;
 use wrack_history::event::LogLine;
 use wrack_history::monitoring::{INTERVAL_NS, Monitoring, SyncTime, Traffic};
-use wrack_history::typed_trace::ControlContent;
+use wrack_history::trace::ControlContent;
 use wrack_history::{NodeIndex, TraceEvent, TraceKind};
 
 use crate::node::{Control, NodeId};

@@ -17,7 +17,7 @@ use std::panic::Location;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use slab::Slab;
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_history::{
     Fact, FactRecord, NodeIndex, Operation, Outcome, Settings, SmolStr, TracedMessage, Value,
 };

@@ -8,10 +8,10 @@ use rustc_hash::FxHashSet;
 use wrack_history::capacity::NodeUsage;
 use wrack_history::history::NemesisEvent;
 use wrack_history::monitoring::Monitoring;
-use wrack_history::typed_trace::{Aside, EventContent, Invocation, MessageContent};
+use wrack_history::trace::{Aside, EventContent, Invocation, MessageContent};
 use wrack_history::{
-    Fact, FactRecord, History, Moment, Operation, SmolStr, TraceEvent, TraceKind, TracedMessage,
-    TypedTrace,
+    Fact, FactRecord, History, Moment, Operation, SmolStr, Trace, TraceEvent, TraceKind,
+    TracedMessage,
 };
 
 use crate::chance::{Digest, finish};
@@ -50,7 +50,7 @@ pub struct Recording {
     /// Situations that were reached, and how often.
     pub sometimes: BTreeMap<SmolStr, u64>,
     /// The recorded part of the trace.
-    pub trace: TypedTrace,
+    pub trace: Trace,
     /// A digest of everything that happened.
     pub trace_hash: u64,
     /// Number of messages sent.
@@ -78,7 +78,7 @@ pub struct Recorder {
     facts: Vec<FactRecord>,
     keep_all_facts: bool,
     sometimes: BTreeMap<SmolStr, u64>,
-    trace: TypedTrace,
+    trace: Trace,
     /// The contents of the messages in the trace, by their numbers. All events of a message share it.
     contents: BTreeMap<u64, Arc<MessageContent>>,
     level: TraceLevel,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_history::term::Serialised;
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_history::{SmolStr, TracedMessage, Value};
 
 use crate::disk::{self, DiskError};

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use wrack_history::event::SyncOutcome;
 use wrack_history::setting::Delay;
-use wrack_history::typed_trace::{EventContent, SyncError};
-use wrack_history::{TraceKind, TypedTrace};
+use wrack_history::trace::{EventContent, SyncError};
+use wrack_history::{Trace, TraceKind};
 use wrack_io::simulated::{Disk, Sync, Tail};
 use wrack_sim::NodeId;
 use wrack_sim::chance::{Purpose, Stream};
@@ -125,7 +125,7 @@ impl Drive {
     }
 
     /// Adds to each loss in a trace whether the host came upon it later.
-    pub fn describe_losses(&self, trace: &mut TypedTrace) {
+    pub fn describe_losses(&self, trace: &mut Trace) {
         let losses = self.disk.losses();
         for (event, content) in trace.events.iter().zip(&mut trace.contents) {
             if let EventContent::LostChange(loss) = content

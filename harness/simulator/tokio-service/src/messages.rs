@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use wrack_driver::End;
-use wrack_history::typed_trace::{EventContent, MessageContent};
-use wrack_history::{TraceKind, TracedMessage, TypedTrace};
+use wrack_history::trace::{EventContent, MessageContent};
+use wrack_history::{Trace, TraceKind, TracedMessage};
 use wrack_redaction::Redactor;
 use wrack_sim::TraceLevel;
 use wrack_wire::{Labelled, Labeller, Segment};
@@ -43,7 +43,7 @@ impl Messages {
     }
 
     /// Fills in the kinds and contents of the messages in a trace.
-    pub fn describe(&self, trace: &mut TypedTrace) {
+    pub fn describe(&self, trace: &mut Trace) {
         let Some(packets) = &self.0 else { return };
         let labels = label_all(packets);
         let mut contents = BTreeMap::new();

@@ -10,7 +10,7 @@ use wrack_driver::{Connections, Doubt, Driver, Refusal, Start, Stopped};
 use wrack_history::event::ErrorClass;
 use wrack_history::mechanism::TcpBehaviour;
 use wrack_history::sort::OrderBy;
-use wrack_history::typed_trace::EventContent;
+use wrack_history::trace::EventContent;
 use wrack_history::{Fact, FactRecord, Setting, SmolStr, TraceKind};
 use wrack_io::simulated::Disk;
 use wrack_sim::chance::{Digest, Purpose, Stream};

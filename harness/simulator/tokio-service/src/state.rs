@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use wrack_driver::Doubt;
 use wrack_history::event::{Event, EventKind};
-use wrack_history::typed_trace::EventContent;
+use wrack_history::trace::EventContent;
 use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
 use wrack_sim::clock::Clock;
 use wrack_sim::network::FaultHandle;

@@ -2,7 +2,7 @@
 
 use wrack_driver::Doubt;
 use wrack_history::history::NemesisEvent;
-use wrack_history::typed_trace::EventContent;
+use wrack_history::trace::EventContent;
 use wrack_history::{Fact, SmolStr, TraceKind};
 use wrack_sim::network::{FaultHandle, LinkRule, Messages, RuleId};
 use wrack_sim::record::FaultEffect;

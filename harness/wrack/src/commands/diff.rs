@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use wrack_explain::difference::{differences, first_event};
-use wrack_history::{Run, TypedTrace};
+use wrack_history::{Run, Trace};
 use wrack_runner::Catalogue;
 
 use super::replay::in_full;
@@ -35,7 +35,7 @@ pub fn diff(designs: &Catalogue, a: &Path, b: &Path) -> Result<Exit, Failure> {
 }
 
 /// Repeats the run of a result and returns its trace; `None` if that would give another run, or start processes.
-fn trace(designs: &Catalogue, result: &Run) -> Result<Option<TypedTrace>, Failure> {
+fn trace(designs: &Catalogue, result: &Run) -> Result<Option<Trace>, Failure> {
     if !result.system_source.is_empty() || rerun::revision_change(result).is_some() {
         return Ok(None);
     }

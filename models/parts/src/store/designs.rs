@@ -10,7 +10,7 @@ use wrack_designs::failover::primary_replica::PrimaryReplica;
 use wrack_designs::outbox::Outbox;
 use wrack_designs::raft::RaftDesign;
 use wrack_designs::single_writer::SingleWriter;
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_history::{Setting, TracedMessage};
 use wrack_sim::node::TimerCode;
 use wrack_sim::node::guest::{Guest, Output};

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::picture::{Cause, Mark, Message, SpaceTime};
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_history::{Anomaly, FactRecord, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::fact::predicate;
 use wrack_plain_text::order::{self, Entry};

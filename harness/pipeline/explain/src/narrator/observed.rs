@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::event::{EventKind, FailedSync, LogEntry, LogLine, LostChange, ShortWrite};
 use wrack_history::fault::ResolvedFault;
-use wrack_history::typed_trace::EventContent;
+use wrack_history::trace::EventContent;
 use wrack_history::{FaultKind, NodeIndex, Operation, TraceEvent, TraceKind};
 
 use super::Timeline;

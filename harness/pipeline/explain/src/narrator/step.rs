@@ -6,7 +6,7 @@ use wrack_history::event::{Event, LogLine};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::{self, Meaning, StepKind};
 use wrack_history::sort::OrderBy;
-use wrack_history::typed_trace::{self, EventContent};
+use wrack_history::trace::{self, EventContent};
 use wrack_history::{Fact, FactRecord, Moment, NodeIndex, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::fact::{clause, epoch_noun, is_change};
 use wrack_plain_text::fault::detail;
@@ -162,7 +162,7 @@ impl<'a> Timeline<'a> {
                 )
             }
             What::Traced(event, content) => {
-                let text = typed_trace::line(event, content, &self.run.nodes);
+                let text = trace::line(event, content, &self.run.nodes);
                 let kind = format!("{:?}", event.kind).to_lowercase();
                 (StepKind::Effect, format!("  {kind}: {text}"))
             }

@@ -164,7 +164,7 @@ impl<'a> Selection<'a> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Moment, Outcome, TraceEvent, TraceKind, TypedTrace, Value};
+    use wrack_history::{Moment, Outcome, Trace, TraceEvent, TraceKind, Value};
 
     use super::*;
 
@@ -190,10 +190,10 @@ mod tests {
         let mut run = Run {
             nodes: vec!["payments".into(), "client-1".into()],
             clients: 1,
-            trace: Some(TypedTrace {
+            trace: Some(Trace {
                 events: vec![delivered(2_000_000, 1), delivered(3_001_000_000, 2)],
                 messages: [(1, request.clone()), (2, request)].into(),
-                ..TypedTrace::default()
+                ..Trace::default()
             }),
             ..Run::default()
         };

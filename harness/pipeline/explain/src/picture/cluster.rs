@@ -7,7 +7,7 @@ pub(super) mod replicas;
 use std::collections::BTreeSet;
 
 use wrack_history::cluster::{Cluster, Progress, Stage};
-use wrack_history::typed_trace::TypedTrace;
+use wrack_history::trace::Trace;
 use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr};
 use wrack_plain_text::summary;
 
@@ -17,11 +17,7 @@ use crate::narrator::Timeline;
 type Response<'a> = (NodeIndex, &'a Operation);
 
 /// `None` if the run shows neither values nor queues.
-pub(super) fn collect(
-    run: &Run,
-    facts: &[FactRecord],
-    trace: Option<&TypedTrace>,
-) -> Option<Cluster> {
+pub(super) fn collect(run: &Run, facts: &[FactRecord], trace: Option<&Trace>) -> Option<Cluster> {
     let anomaly = summary::first_anomaly(run);
     let at_ns = anomaly.and_then(|anomaly| anomaly.at_ns).unwrap_or(run.phases.end_ns);
     let queues = queues::sample(facts, run.phases.end_ns, at_ns);
@@ -53,8 +49,8 @@ fn has_unrelated_data(run: &Run, facts: &[FactRecord]) -> bool {
     graph.parts.iter().filter(|part| nodes.range(part.nodes.clone()).next().is_some()).count() > 1
 }
 
-fn responses<'a>(run: &'a Run, trace: Option<&TypedTrace>) -> Vec<Response<'a>> {
-    let no_trace = TypedTrace::default();
+fn responses<'a>(run: &'a Run, trace: Option<&Trace>) -> Vec<Response<'a>> {
+    let no_trace = Trace::default();
     let timeline = Timeline::new(run, &[], trace.unwrap_or(&no_trace));
     let successful = run.history.operations.iter().filter(|operation| operation.is_ok());
     successful

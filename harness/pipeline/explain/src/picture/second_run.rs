@@ -5,7 +5,7 @@ use std::sync::Arc;
 use wrack_history::call_graph::CallGraph;
 use wrack_history::capacity::NodeUsage;
 use wrack_history::run::ChartData;
-use wrack_history::{Run, TypedTrace};
+use wrack_history::{Run, Trace};
 use wrack_runner::watch::Samples;
 use wrack_runner::{Case, RunRequest, Sampling};
 use wrack_sim::{Recording, TraceLevel};
@@ -14,7 +14,7 @@ use crate::rerun::Traced;
 
 pub(super) struct SecondRun {
     pub data: Arc<ChartData>,
-    pub trace: TypedTrace,
+    pub trace: Trace,
     pub usage: Vec<NodeUsage>,
     pub call_graph: Option<CallGraph>,
 }
@@ -25,7 +25,7 @@ impl SecondRun {
         let Some(data) = run.chart_data.clone() else { return Self::whole(case, run, windows) };
         // The run has its own measurements, so a rerun is needed only up to the last window.
         let trace = if windows.is_empty() {
-            TypedTrace::default()
+            Trace::default()
         } else {
             Traced::record(case, run, windows)?.recording.trace
         };

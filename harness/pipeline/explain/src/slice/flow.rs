@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::{Bound, Index, Range, RangeBounds};
 
 use wrack_history::term::Term;
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 
 use crate::narrator::Timeline;

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::duration::SECOND;
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_history::{NodeIndex, Operation};
 
 use super::content::plain_fields;

@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use wrack_history::rewrite::Rewrite;
 use wrack_history::sort::OrderBy;
-use wrack_history::typed_trace::{EventContent, MessageContent, UnansweredCall};
-use wrack_history::{TraceEvent, TraceKind, TracedMessage, TypedTrace};
+use wrack_history::trace::{EventContent, MessageContent, UnansweredCall};
+use wrack_history::{Trace, TraceEvent, TraceKind, TracedMessage};
 use wrack_redaction::Redactor;
 use wrack_virtual_time::{Data, PowerFailure, Report, Segment};
 use wrack_wire::{Labelled, Labeller};
 
 /// A power failure has an event [`TraceKind::Crash`] for each change that it took back, the latest first.
-pub(super) fn from_report(report: &Report, hosts: usize, redactor: &Redactor) -> TypedTrace {
-    let mut trace = TypedTrace::default();
+pub(super) fn from_report(report: &Report, hosts: usize, redactor: &Redactor) -> Trace {
+    let mut trace = Trace::default();
     let mut events = Vec::new();
     let mut labeller = Labeller::new(report.segments.iter().filter_map(on_wire), redactor);
     let mut label_of = |segment: &Segment| match on_wire(segment) {

@@ -1,7 +1,7 @@
 //! Judges the stored history of a running system again. The run itself cannot be repeated.
 
 use wrack_driver::Doubt;
-use wrack_history::{Judgement, Run, TypedTrace, Verdict};
+use wrack_history::{Judgement, Run, Trace, Verdict};
 use wrack_runner::judge::{JudgedRecord, judge, promises};
 use wrack_runner::result::{describe, undecided_lines};
 use wrack_runner::watch::Watch;
@@ -26,7 +26,7 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
             history: stored.history.clone(),
             facts: stored.facts.clone(),
             sometimes: stored.sometimes.clone(),
-            trace: TypedTrace::default(),
+            trace: Trace::default(),
             trace_hash: u64::from_str_radix(&stored.trace_hash, 16).unwrap_or_default(),
             messages: stored.messages,
             peer_messages: stored.peer_messages,

@@ -5,7 +5,7 @@ use std::hint::cold_path;
 use wrack_history::TraceKind;
 use wrack_history::catalogue::SENT_UNSYNCED;
 use wrack_history::monitoring::SyncTime;
-use wrack_history::typed_trace::Aside;
+use wrack_history::trace::Aside;
 
 use super::NodeId;
 use super::state::{Flight, State, Sync, Timed, timer_due};

@@ -3,7 +3,7 @@
 use std::hint::cold_path;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
-use wrack_history::typed_trace::{EventContent, SyncError};
+use wrack_history::trace::{EventContent, SyncError};
 use wrack_history::{Fact, TraceKind};
 
 use super::hold::Hold;

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use wrack_history::typed_trace::{ControlContent, EventContent};
+use wrack_history::trace::{ControlContent, EventContent};
 use wrack_history::{Fact, TraceKind};
 
 use super::NodeId;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use wrack_history::setting::Delay;
-use wrack_history::typed_trace::EventContent;
+use wrack_history::trace::EventContent;
 use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
 
 use super::backlog::Backlog;

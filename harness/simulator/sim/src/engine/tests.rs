@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use wrack_history::load::Environment;
 use wrack_history::setting::Delay;
-use wrack_history::{Fact, TraceKind, TypedTrace};
+use wrack_history::{Fact, Trace, TraceKind};
 
 use super::*;
 use crate::disk::{Damage, Recovered};
@@ -95,7 +95,7 @@ fn at(ms: u64, act: impl FnMut(&mut dyn World) + 'static) -> (u64, Act) {
     (ms * MS, Box::new(act))
 }
 
-fn hash(seed: u64) -> (u64, TypedTrace) {
+fn hash(seed: u64) -> (u64, Trace) {
     let (mut engine, _) = chatters(seed, 5);
     engine.run(500 * MS, &mut (), &mut ()).unwrap();
     let recording = engine.finish();

@@ -10,7 +10,7 @@ use ::turmoil::{Protocol, Segment, SentRef, Sim};
 use wrack_driver::{Connections, Doubt};
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::sort::OrderBy;
-use wrack_history::typed_trace::EventContent;
+use wrack_history::trace::EventContent;
 use wrack_history::{SmolStr, TraceKind};
 use wrack_sim::NodeId;
 use wrack_sim::chance::Noise;

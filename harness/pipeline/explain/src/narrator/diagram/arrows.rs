@@ -5,7 +5,7 @@ use wrack_history::diagram::{Lane, Row, Shape, Tone};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::place;
 use wrack_history::term::{self, Term};
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_history::{NodeIndex, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::diagram::{Priority, Stage};
 use wrack_plain_text::text;

@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, VecDeque};
 
 use rustc_hash::FxHashMap;
-use wrack_history::typed_trace::{Aside, EventContent, MessageContent};
+use wrack_history::trace::{Aside, EventContent, MessageContent};
 use wrack_history::{Fact, NodeIndex, TraceEvent, TraceKind};
 use wrack_sim::record::FaultEffect;
 

@@ -11,7 +11,7 @@ use std::ops::Range;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::sort::OrderBy;
 use wrack_history::stack::ThreadGroup;
-use wrack_history::typed_trace::UnansweredCall;
+use wrack_history::trace::UnansweredCall;
 use wrack_history::{NodeIndex, Operation, TraceKind};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::stack;

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use wrack_history::NodeIndex;
 use wrack_history::call_graph::{CallError, RequestId, TaskSpan};
 use wrack_history::term::Term;
-use wrack_history::typed_trace::MessageContent;
+use wrack_history::trace::MessageContent;
 use wrack_history::waterfall::WaitKind;
 
 use super::{Frame, Walk, margin_ns};
