@@ -234,8 +234,9 @@ pub use wrack_history::catalogue::{
 pub use wrack_history::fact::{Fact, FactRecord, Incident, Reported, UpdateName};
 pub use wrack_history::{Setting, Settings, SmolStr, TracedMessage, Value};
 pub use wrack_sim::{
-    Cluster, Context, Control, Cx, Design, Disk, DiskError, Flow, FlowContext, Idempotency,
-    MessageClass, Node, NodeId, Reply, Request, Response, Stream, Tag, Wire, nodes, timers,
+    Cluster, Conditions, Context, Control, Cx, Design, Disk, DiskError, Flow, FlowContext,
+    Idempotency, MessageClass, Node, NodeId, Reply, Request, Response, Stream, Tag, Wire, nodes,
+    timers,
 };
 
 // Workloads, models and guarantees.

@@ -55,7 +55,7 @@ impl Node {
     /// This timeout, or three round trips between the most distant nodes of the scenario if that is longer.
     #[doc(hidden)]
     pub fn timeout_ns(&self, least_ns: u64) -> u64 {
-        least_ns.max(self.surroundings.round_trip_ns.saturating_mul(ROUND_TRIPS))
+        least_ns.max(self.conditions.round_trip_ns.saturating_mul(ROUND_TRIPS))
     }
 
     /// Calls a node once. `None` after 300 ms without an answer: the call may have been executed, or may still be.

@@ -13,7 +13,6 @@ pub use wrack_history::{Settings, TracedMessage};
 pub use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
 
 pub use crate::calling::ANSWER_NS as USUAL_CALL_TIMEOUT_NS;
-use crate::node::Surroundings;
 pub use crate::node::Task;
 use crate::{Message, Node};
 
@@ -273,10 +272,10 @@ impl Layout {
         mains: &[for<'a> fn(&'a Node, R) -> Task<'a>],
         rules: R,
     ) -> Flow<Wire<Message>> {
-        let (groups, surroundings) = (self.ids(), Surroundings::of(cluster));
+        let (groups, conditions) = (self.ids(), cluster.conditions);
         let main = mains[groups.partition_point(|group| group.end <= id.0)];
         Flow::new(async move |cx| {
-            let node = Node::new(cx, &groups, surroundings);
+            let node = Node::new(cx, &groups, conditions);
             node.drive(main(&node, rules)).await;
         })
     }

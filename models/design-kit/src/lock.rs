@@ -35,7 +35,8 @@ impl Lock {
     ) -> Option<Locked<'_>> {
         let asked_ns = node.now();
         let locked = self.share(node, holders_max).await;
-        let is_late = node.now() - asked_ns > node.surroundings.client_timeout_ns / 2;
+        let is_late =
+            node.now() - asked_ns > node.conditions.client_timeout_ns.unwrap_or(u64::MAX) / 2;
         (!is_late || self.released.waiting() <= backlog_max).then_some(locked)
     }
 

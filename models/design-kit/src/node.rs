@@ -15,7 +15,7 @@ use smallvec::SmallVec;
 use wrack_history::fact::{Incident, Reported};
 use wrack_history::{Fact, Settings, SmolStr, Value};
 use wrack_sim::flow::needs_waking;
-use wrack_sim::{Cluster, FlowContext, NodeId, Reply, Request, Tag, Wire};
+use wrack_sim::{Conditions, FlowContext, NodeId, Reply, Request, Tag, Wire};
 
 use crate::calling::OpenCalls;
 use crate::declare::join_all;
@@ -48,22 +48,6 @@ impl Address for Group {
     }
 }
 
-/// What the operators of a node know of its network and its clients.
-#[derive(Clone, Copy)]
-pub(crate) struct Surroundings {
-    pub round_trip_ns: u64,
-    pub client_timeout_ns: u64,
-}
-
-impl Surroundings {
-    pub fn of(Cluster { settings, .. }: &Cluster) -> Self {
-        Self {
-            round_trip_ns: settings.duration(Cluster::ROUND_TRIP).unwrap_or(0),
-            client_timeout_ns: settings.duration(Cluster::CLIENT_TIMEOUT).unwrap_or(u64::MAX),
-        }
-    }
-}
-
 /// A node's interface to the world. It also has the methods of [`FlowContext`], but must not use them to receive.
 pub struct Node {
     cx: FlowContext<Wire<Message>>,
@@ -78,7 +62,7 @@ pub struct Node {
     has_waiters: Cell<bool>,
     has_woken: Cell<bool>,
     pub(crate) open: OpenCalls,
-    pub(crate) surroundings: Surroundings,
+    pub(crate) conditions: Conditions,
 }
 
 impl Deref for Node {
@@ -93,7 +77,7 @@ impl Node {
     pub(crate) fn new(
         cx: FlowContext<Wire<Message>>,
         groups: &[Range<u16>],
-        surroundings: Surroundings,
+        conditions: Conditions,
     ) -> Self {
         let (requests, latest, calls, has_waiters, has_woken, open) = Default::default();
         Self {
@@ -105,7 +89,7 @@ impl Node {
             has_waiters,
             has_woken,
             open,
-            surroundings,
+            conditions,
         }
     }
 
@@ -173,7 +157,8 @@ impl Node {
     /// more work on it would only delay others.
     #[doc(hidden)]
     pub fn is_abandoned(&self, arrived_ns: u64) -> bool {
-        (self.now() - arrived_ns) / 2 > self.surroundings.client_timeout_ns
+        let waited_ns = self.now() - arrived_ns;
+        self.conditions.client_timeout_ns.is_some_and(|timeout_ns| waited_ns / 2 > timeout_ns)
     }
 
     /// The nodes of a group.

@@ -44,7 +44,8 @@ impl<D: Design> Bench<D> {
             settings = settings.with(name, setting.clone());
         }
         let names = (D::INFO.nodes)(&settings);
-        let cluster = Cluster { names, settings, variant: variant.into() };
+        let cluster =
+            Cluster { names, settings, variant: variant.into(), conditions: Default::default() };
         let id = NodeId(id);
         let mut bench = Self {
             node: D::boot(&cluster, id),

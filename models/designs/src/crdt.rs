@@ -223,6 +223,7 @@ pub(crate) fn regions(settings: &Settings) -> Vec<SmolStr> {
 pub(crate) fn boot(cluster: &Cluster, id: NodeId, behaviour: Behaviour) -> Flow<Message> {
     let peers = cluster.servers().filter(|peer| *peer != id).collect();
     let gossip_ns = cluster.duration("gossip");
+    let behaviour = Behaviour { marks_digests: cluster.conditions.has_queues, ..behaviour };
     Flow::new(move |cx| replica(cx, behaviour, peers, gossip_ns))
 }
 
@@ -241,7 +242,7 @@ pub(crate) fn correct(settings: &Settings, kind: Kind) -> Behaviour {
         no_dedupe: false,
         merge: Object::merge,
         wall_clock: false,
-        marks_digests: settings.flag(Cluster::HAS_QUEUES) == Some(true),
+        marks_digests: false,
         expiry,
     }
 }

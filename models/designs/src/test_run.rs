@@ -53,7 +53,12 @@ impl TestRun {
     pub fn run<D: Design>(self) -> Outcome {
         let settings = defaults(D::INFO.parameters);
         let names = (D::INFO.nodes)(&settings);
-        let cluster = Cluster { names, settings, variant: self.variant.into() };
+        let cluster = Cluster {
+            names,
+            settings,
+            variant: self.variant.into(),
+            conditions: Default::default(),
+        };
         let servers = cluster.names.len();
         let entries = D::entries(&cluster);
         let clients = (0..CLIENTS).map(|client| format!("client-{client}").into());

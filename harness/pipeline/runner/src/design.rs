@@ -3,9 +3,8 @@
 use wrack_driver::{Driver, Refusal, Start};
 use wrack_engines::engines::{self, Members, SIM};
 use wrack_engines::thread;
-use wrack_history::Setting;
 use wrack_sim::client::Client;
-use wrack_sim::{Cluster, Design, Member, NodeId};
+use wrack_sim::{Cluster, Conditions, Design, Member, NodeId};
 
 use crate::clients::ClientSet;
 use crate::drive::{Starter, drive};
@@ -25,13 +24,13 @@ fn on_engine(request: &RunRequest<'_>, entries: &[NodeId], start: Starter) -> Re
 
 /// The cluster, with the times from which the kit derives its timeouts.
 fn cluster(request: &RunRequest<'_>) -> Cluster {
-    let (scenario, cluster) = (request.scenario, request.cluster());
-    let settings = cluster
-        .settings
-        .with(Cluster::HAS_QUEUES, Setting::Flag(timing::has_queues(scenario)))
-        .with(Cluster::ROUND_TRIP, Setting::Duration(scenario.round_trip_ns()))
-        .with(Cluster::CLIENT_TIMEOUT, Setting::Duration(timing::first_timeout_ns(scenario)));
-    Cluster { settings, ..cluster }
+    let scenario = request.scenario;
+    let conditions = Conditions {
+        round_trip_ns: scenario.round_trip_ns(),
+        client_timeout_ns: Some(timing::first_timeout_ns(scenario)),
+        has_queues: timing::has_queues(scenario),
+    };
+    Cluster { conditions, ..request.cluster() }
 }
 
 fn start<D: Design>(

@@ -132,7 +132,12 @@ impl<'a> RunRequest<'a> {
         let mut settings = self.scenario.parameters.clone();
         settings.0.extend(self.variant.parameters.0.clone());
         let variant = self.variant.variant.clone();
-        Cluster { names: self.scenario.nodes.clone(), settings, variant }
+        Cluster {
+            names: self.scenario.nodes.clone(),
+            settings,
+            variant,
+            conditions: Default::default(),
+        }
     }
 }
 

@@ -157,7 +157,12 @@ fn cluster(variant: &str) -> Cluster {
     // With `check_quorum`, a separated leader steps down before it can serve stale values.
     let mut settings = defaults(RaftDesign::INFO.parameters);
     settings.0.insert("check_quorum".into(), Setting::Flag(false));
-    Cluster { names: (RaftDesign::INFO.nodes)(&settings), settings, variant: variant.into() }
+    Cluster {
+        names: (RaftDesign::INFO.nodes)(&settings),
+        settings,
+        variant: variant.into(),
+        conditions: Default::default(),
+    }
 }
 
 fn boot(variant: &str, seed: u64) -> Boot<RaftMember> {

@@ -21,19 +21,22 @@ pub struct Cluster {
     pub settings: Settings,
     /// The name of the variant.
     pub variant: SmolStr,
+    /// What operators know about the network and the clients.
+    pub conditions: Conditions,
+}
+
+/// The conditions to which operators would adapt a design's timeouts. The default is a fast network with patient clients.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Conditions {
+    /// The usual time of a call between the two most distant servers.
+    pub round_trip_ns: u64,
+    /// How long clients wait for an attempt, if the scenario limits that.
+    pub client_timeout_ns: Option<u64>,
+    /// Whether nodes have a capacity, so that messages can wait in their queues for a long time.
+    pub has_queues: bool,
 }
 
 impl Cluster {
-    /// The setting with the usual time of a call between the two most distant servers.
-    #[doc(hidden)]
-    pub const ROUND_TRIP: &str = "wrack.round_trip";
-    /// The setting with the time for which clients wait for an attempt.
-    #[doc(hidden)]
-    pub const CLIENT_TIMEOUT: &str = "wrack.client_timeout";
-    /// The flag that says whether nodes have a capacity, so that messages can wait in their queues for a long time.
-    #[doc(hidden)]
-    pub const HAS_QUEUES: &str = "wrack.has_queues";
-
     /// The ids of all servers.
     pub fn servers(&self) -> impl Iterator<Item = NodeId> + use<> {
         (0..self.names.len() as u16).map(NodeId)

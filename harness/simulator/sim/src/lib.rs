@@ -31,7 +31,7 @@ pub mod world;
 pub use callbacks::wait_for_stuck;
 pub use chance::Stream;
 pub use client::{Client, PlannedOperation};
-pub use design::{Cluster, Design, Registry};
+pub use design::{Cluster, Conditions, Design, Registry};
 pub use disk::{Disk, DiskError};
 pub use engine::carried::{AnyCarried, Carried};
 pub use engine::{Engine, EngineConfig, LimitError};

@@ -48,9 +48,6 @@ pub use run::{HOSTS_MAX, Setup, start};
 pub use watchdog::{Pulse, Stall, watch};
 pub use wrack_clock::wall_ns;
 
-/// The setting in which a [`Host`] gets its seed.
-const SEED: &str = "wrack.seed";
-
 /// A Rust service under test.
 pub trait Service: 'static {
     /// Name, variants and guarantees.
@@ -95,12 +92,13 @@ pub struct Host {
     pub name: SmolStr,
     /// The names of all hosts, the settings of the scenario and the variant.
     pub cluster: Arc<Cluster>,
+    seed: u64,
 }
 
 impl Host {
     /// A seed for the host's own random numbers. It follows from the seed of the run, and differs for each host and each boot.
     pub fn seed(&self) -> u64 {
-        self.cluster.settings.integer(SEED).unwrap_or(0).cast_unsigned()
+        self.seed
     }
 }
 

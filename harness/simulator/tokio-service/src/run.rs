@@ -11,7 +11,7 @@ use wrack_history::event::ErrorClass;
 use wrack_history::mechanism::TcpBehaviour;
 use wrack_history::sort::OrderBy;
 use wrack_history::trace::EventContent;
-use wrack_history::{Fact, FactRecord, Setting, SmolStr, TraceKind};
+use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
 use wrack_io::simulated::Disk;
 use wrack_sim::chance::{Digest, Purpose, Stream};
 use wrack_sim::world::ClockUse;
@@ -25,7 +25,7 @@ use crate::logs::Filter;
 use crate::state::State;
 use crate::supervisor::Supervisor;
 use crate::turmoil::Turmoil;
-use crate::{Host, Pulse, Runtime, SEED, Software, roles};
+use crate::{Host, Pulse, Runtime, Software, roles};
 
 /// With more hosts, clients included, runs on turmoil become too slow.
 pub const HOSTS_MAX: usize = 25;
@@ -195,10 +195,8 @@ impl Hosts {
             member.boots += 1;
             let seed =
                 Stream::new(self.state.seed, Purpose::Node, node.0.into(), boot.into()).word();
-            let mut cluster = self.cluster.clone();
-            cluster.settings.0.insert(SEED.into(), Setting::Integer(seed.cast_signed()));
-            let host =
-                Host { name: self.state.names[node.index()].clone(), cluster: Arc::new(cluster) };
+            let cluster = Arc::new(self.cluster.clone());
+            let host = Host { name: self.state.names[node.index()].clone(), cluster, seed };
             self.mains[node.index()] =
                 Some(Job::start(&mut *self.engine, node, (self.software.start)(host)));
             self.engine.booted(&mut self.state);

@@ -10,11 +10,11 @@ use wrack_designs::failover::primary_replica::PrimaryReplica;
 use wrack_designs::outbox::Outbox;
 use wrack_designs::raft::RaftDesign;
 use wrack_designs::single_writer::SingleWriter;
+use wrack_history::TracedMessage;
 use wrack_history::trace::MessageContent;
-use wrack_history::{Setting, TracedMessage};
 use wrack_sim::node::TimerCode;
 use wrack_sim::node::guest::{Guest, Output};
-use wrack_sim::{Cluster, Control, Design, DiskError, Node, NodeId, Request, Wire};
+use wrack_sim::{Cluster, Conditions, Control, Design, DiskError, Node, NodeId, Request, Wire};
 
 use super::Cx;
 
@@ -90,10 +90,10 @@ trait StoreDesign: Design {
 
 /// Boots the node of a store that has this id in its design.
 pub fn boot(store: &Store, id: NodeId, is_first_boot: bool) -> Box<dyn DesignNode> {
-    let round_trip = Setting::Duration(store.round_trip_ns);
-    let settings = store.settings.clone().with(Cluster::ROUND_TRIP, round_trip);
+    let conditions = Conditions { round_trip_ns: store.round_trip_ns, ..Conditions::default() };
+    let settings = store.settings.clone();
     let names = (store.design.nodes)(&settings);
-    let cluster = Cluster { names, settings, variant: store.variant.clone() };
+    let cluster = Cluster { names, settings, variant: store.variant.clone(), conditions };
     if !store.is_primary_replica() {
         return boot_design(store.design.name, &cluster, id);
     }
