@@ -6,7 +6,7 @@
 //!                                        │ holds a worker  ▼
 //!        ◀──────────────── ◀─────────────┘ ◀─ response ── the reference design, as a guest of the node
 //! ```
-//! Every node runs a `process`, which [admits](admission) calls in the same way whatever the part is, and then hands them to the
+//! Every node runs a `process`, which admits calls in the same way whatever the part is, and then hands them to the
 //! part's own code:
 //!
 //! | part | module | what it does with a call |

@@ -1,7 +1,7 @@
 //! Why the anomalies of a run happened, in a few steps each.
 //!
 //! A cause has two parts, neither of which knows a design or a variant:
-//! 1. What happened. If messages name their operations, that is the anomaly's [`slice`]. For real programs, whose messages
+//! 1. What happened. If messages name their operations, that is the anomaly's `slice`. For real programs, whose messages
 //!    are only bytes, `rules` read the logs, disks and stacks instead.
 //! 2. Which faults it needs. `needed` repeats the run without each fault that touched the slice, and `trials` repeats a costly
 //!    run without the faults that [`suspects`] names first. `confirm` tests their members, and `stalled` and `bisection` the
