@@ -39,6 +39,7 @@ pub struct Record {
     /// The number of clients among them.
     pub clients: u32,
     /// The guarantees that were judged fact by fact, during the run.
+    #[serde(with = "with_conflicts")]
     pub watched: Vec<Judgement>,
     /// Reasons why a valid verdict would be wrong.
     pub doubts: Vec<Doubt>,
@@ -198,4 +199,52 @@ pub fn modelled<'a>(history: &'a History, scenario: &Scenario) -> Cow<'a, Histor
         history.to_mut().operations.retain(|one| !wrack_sequential::is_declined_delete(one));
     }
     history
+}
+
+/// Judgements with the conflicts of their anomalies. The stored form of an anomaly omits its conflict, but the process that
+/// receives a record still has to draw it.
+mod with_conflicts {
+    use serde::{Deserialize, Deserializer, Serializer};
+    use wrack_history::{Conflict, Judgement};
+
+    pub fn serialize<S: Serializer>(judgements: &[Judgement], to: S) -> Result<S::Ok, S::Error> {
+        to.collect_seq(judgements.iter().map(|judgement| {
+            let conflicts = judgement.anomalies.iter().map(|anomaly| &anomaly.conflict);
+            (judgement, Vec::from_iter(conflicts))
+        }))
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Judgement>, D::Error> {
+        let mut judgements = Vec::new();
+        for (mut judgement, conflicts) in
+            Vec::<(Judgement, Vec<Option<Box<Conflict>>>)>::deserialize(from)?
+        {
+            for (anomaly, conflict) in judgement.anomalies.iter_mut().zip(conflicts) {
+                anomaly.conflict = conflict;
+            }
+            judgements.push(judgement);
+        }
+        Ok(judgements)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wrack_driver::Refusal;
+    use wrack_history::{Anomaly, Conflict, Exhibit, Judgement};
+
+    use super::Record;
+
+    #[test]
+    fn conflicts_reach_another_process() {
+        let conflict = Conflict::alone(Exhibit::Operation(7));
+        let mut judgement = Judgement::new("ASSERT");
+        judgement.contradict(Anomaly::default());
+        judgement.contradict_with(Anomaly::default(), conflict.clone());
+        let empty = Record::refused(&[], Refusal::NotStarted("no reason".into()));
+        let sent = serde_json::to_string(&Record { watched: vec![judgement], ..empty }).unwrap();
+        let received: Record = serde_json::from_str(&sent).unwrap();
+        let conflicts = received.watched[0].anomalies.iter().map(|one| one.conflict.as_deref());
+        assert_eq!(Vec::from_iter(conflicts), [None, Some(&conflict)]);
+    }
 }
