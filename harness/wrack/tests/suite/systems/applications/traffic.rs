@@ -423,10 +423,11 @@ fn tier_ci_a_search_whose_budget_ends_before_any_outage_is_unknown() {
 }
 
 /// The second run never ends by itself, and the budget is CPU time, so the load of the machine decides nothing.
+/// The budget must cover the first run, which takes five seconds on a slow machine.
 #[test]
 fn tier_ci_a_sweep_abandons_a_run_that_exceeds_the_budget() {
     let Some(shop) = shop("hog", "") else { return };
-    let sweep = ["sweep", "./case.toml", "--seeds", "0..2", "--jobs", "1", "--cpu-limit", "4s"];
+    let sweep = ["sweep", "./case.toml", "--seeds", "0..2", "--jobs", "1", "--cpu-limit", "12s"];
     let ran = run(program(shop.0.path(), true), &sweep);
     ran.eprints("abandoned the runs in progress")
         .prints("CPU limit reached")
