@@ -69,7 +69,8 @@ pub fn blocked(found: &Counterexample) -> Vec<String> {
 fn examined(judgement: &Judgement) -> String {
     let counts = match (judgement.examined.get("reads"), judgement.examined.get("keys")) {
         (Some(reads), Some(keys)) => {
-            format!("{} on {}", text::counted(*reads, "reads"), text::counted(*keys, "keys"))
+            let (reads, keys) = (text::counted(*reads, "reads"), text::counted(*keys, "keys"));
+            format!("{reads} on {keys}{}", summed_over(judgement))
         }
         _ => examined_counts(judgement),
     };
@@ -83,11 +84,22 @@ pub fn examined_counts(judgement: &Judgement) -> String {
             .contains(&what.as_str())
     });
     let things: Vec<String> = things.map(|(what, number)| text::counted(*number, what)).collect();
-    match judgement.examined.get("keys") {
+    let counts = match judgement.examined.get("keys") {
         Some(keys) if things.is_empty() => text::counted(*keys, "keys"),
         Some(keys) => format!("{} on {}", text::list(&things), text::counted(*keys, "keys")),
         None => text::list(&things),
+    };
+    counts + &summed_over(judgement)
+}
+
+/// `, summed over db and search`, if an operation or a key can count more than once.
+fn summed_over(judgement: &Judgement) -> String {
+    const NAMES_MAX: usize = 3;
+    if judgement.summed_over.is_empty() {
+        return String::new();
     }
+    let names = judgement.summed_over.iter().map(|name| text::label(name));
+    format!(", summed over {}", text::list(&text::first_few(names, NAMES_MAX)))
 }
 
 /// `4 of 5 keys violate it`, if the checker has counted them among several.
@@ -95,7 +107,8 @@ pub fn violating_keys(judgement: &Judgement) -> Option<String> {
     let broken = *judgement.examined.get(BROKEN_KEYS).filter(|broken| **broken > 0)?;
     let all = *judgement.examined.get("keys").filter(|all| **all > 1)?;
     let verb = if broken == 1 { "violates" } else { "violate" };
-    Some(format!("{} of {} keys {verb} it", text::count(broken), text::count(all)))
+    let (broken, all) = (text::count(broken), text::count(all));
+    Some(format!("{broken} of {all} keys {verb} it{}", summed_over(judgement)))
 }
 
 /// `3 of 3 faults had an effect`, followed by how the actions ended.

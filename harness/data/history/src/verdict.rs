@@ -125,6 +125,10 @@ pub struct Judgement {
     pub anomalies: Vec<Anomaly>,
     /// Numbers of examined items: `reads`, `keys`, `facts` …; all 0 if there were none.
     pub examined: BTreeMap<SmolStr, u64>,
+    /// The parts or endpoints of an architecture whose numbers are added up in `examined`, if there are several.
+    /// An operation or a key then counts once for each of them that examined it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub summed_over: Vec<SmolStr>,
     /// The bound that was checked, if the guarantee has one: `5s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bound: Option<String>,

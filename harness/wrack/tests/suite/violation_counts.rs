@@ -87,3 +87,21 @@ fn the_count_is_the_number_of_planted_violations() {
         }
     }
 }
+
+#[test]
+fn counts_of_several_parts_are_shown_as_sums() {
+    let folder = tempfile::tempdir().unwrap();
+    let shop = "workload = { rate = '20/s', operations = 150 }
+        phases = { faults = '1s', quiet = '10s' }
+        service.api.calls = [{ write = 'db' }, { publish = 'events' }]
+        service.api.promises.no-missing-effects = true
+        service.indexer = { consumes = 'events', calls = [{ write = 'search' }] }
+        queue.events = {}
+        store = { db = {}, search = {} }";
+    write(&folder, "shop.toml", shop);
+    let counts = "300 effects and 300 operations, summed over db and search";
+    let ran = run_in(&folder, &["run", "shop.toml", "-v"]);
+    ran.exits(0).prints("150 operations (150 ok").prints(counts);
+    let page = folder.path().join("wrack-out/shop/reference/0/report.html");
+    assert!(fs::read_to_string(page).unwrap().contains(counts));
+}

@@ -206,6 +206,11 @@ pub(super) fn merge(code: &str, mut judgements: Vec<(String, Judgement)>) -> Jud
         observed: each(&judgements, |one| one.observed.as_ref()),
         ..Judgement::new(code)
     };
+    let counted = judgements.iter().filter(|(_, one)| !one.examined.is_empty());
+    let names = Vec::from_iter(counted.map(|(name, _)| name.into()));
+    if names.len() > 1 {
+        merged.summed_over = names;
+    }
     for (_, judgement) in judgements {
         judgement.anomalies.into_iter().for_each(|anomaly| merged.contradict(anomaly));
         merged.reason = merged.reason.or(judgement.reason);

@@ -1,5 +1,6 @@
 //! Laws about generated architectures.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::Value;
@@ -48,6 +49,27 @@ fn a_correct_architecture_raises_no_false_alarm() {
             Vec::from_iter(results.iter().filter(|result| result["verdict"] == "unknown"));
         if unknown.len() > 2 {
             return Err(format!("{} runs are unknown: {}", unknown.len(), unknown[0]["doubts"]));
+        }
+        Ok(())
+    });
+}
+
+/// A guarantee cannot have examined more operations or keys than a run has, unless it says which parts its counts add up.
+#[test]
+fn counts_that_exceed_the_run_are_labelled_as_sums() {
+    check_law(0..12, |number, folder| {
+        let text = Generated::new(number).text(4, PHASES);
+        let result = &runs(folder, "case", &text, &KEEP)?[0];
+        let operations = history(folder, result).operations;
+        let keys = BTreeSet::from_iter(operations.iter().map(|operation| &operation.key));
+        let stored = read_json(history_path(folder, result).with_file_name("result.json"));
+        for judgement in stored["judgements"].as_array().unwrap() {
+            let places = judgement["summed_over"].as_array().map_or(1, Vec::len);
+            for (what, count) in [("operations", operations.len()), ("keys", keys.len())] {
+                if judgement["examined"][what].as_u64() > Some((places * count) as u64) {
+                    return Err(format!("the run has only {count} {what}: {judgement}"));
+                }
+            }
         }
         Ok(())
     });
