@@ -58,14 +58,18 @@ fn a_correct_architecture_raises_no_false_alarm() {
 #[test]
 fn counts_that_exceed_the_run_are_labelled_as_sums() {
     check_law(0..12, |number, folder| {
-        let text = Generated::new(number).text(4, PHASES);
+        // With an indexer, every write has effects at two parts or more.
+        let text = Generated::such_that(number, |case| case.has("indexer", "")).text(4, PHASES);
         let result = &runs(folder, "case", &text, &KEEP)?[0];
         let operations = history(folder, result).operations;
+        let writes = operations.iter().filter(|operation| operation.function == "put").count();
         let keys = BTreeSet::from_iter(operations.iter().map(|operation| &operation.key));
         let stored = read_json(history_path(folder, result).with_file_name("result.json"));
         for judgement in stored["judgements"].as_array().unwrap() {
             let places = judgement["summed_over"].as_array().map_or(1, Vec::len);
-            for (what, count) in [("operations", operations.len()), ("keys", keys.len())] {
+            let is_about_effects = judgement["code"] == "DUP" || judgement["code"] == "MISS";
+            let relevant = if is_about_effects { writes } else { operations.len() };
+            for (what, count) in [("operations", relevant), ("keys", keys.len())] {
                 if judgement["examined"][what].as_u64() > Some((places * count) as u64) {
                     return Err(format!("the run has only {count} {what}: {judgement}"));
                 }
