@@ -75,7 +75,7 @@ export CARGO_TERM_COLOR=never
 export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(getconf _NPROCESSORS_ONLN) + 1))}
 
 # The quick tests have the profile and the features of `cargo wrack-systems`, so Cargo reuses that build.
-quick_packages=(--package={wrack,wrack-checkers,wrack-gate,wrack-metrics})
+quick_packages=(--package={wrack,wrack-checkers,wrack-metrics,wrack-runs})
 quick_build=(--locked "${quick_packages[@]}" --no-default-features --features 'play,redis')
 
 build_quick() {

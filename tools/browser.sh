@@ -37,7 +37,7 @@ fails "$wrack" gate "$folder/strict.toml" --seeds 0..1 --out "$folder/gate" >/de
 "$wrack" sweep studies/retries --set client.backoff=400ms --seeds 0..2 --out "$folder/curves" >/dev/null
 "$wrack" sweep studies/retries --seeds 0..1 --out "$folder/heat-maps" >/dev/null
 for name in sweep curves heat-maps; do "$wrack" report "$folder/$name" --out "$folder/$name.html" >/dev/null; done
-fails "$wrack" check harness/importers/tests/data/etcd-stale.log --model cas-register --report "$folder/check.html" >/dev/null
+fails "$wrack" check harness/data/importers/tests/data/etcd-stale.log --model cas-register --report "$folder/check.html" >/dev/null
 for page in brief run postmortem; do
     "$wrack" gameday "$page" "$day" --out "$folder/day" >/dev/null
 done

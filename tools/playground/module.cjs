@@ -3,7 +3,7 @@ const fs = require('node:fs');
 const vm = require('node:vm');
 /* global __dirname, WebAssembly */
 
-const script = fs.readFileSync(`${__dirname}/../../harness/simulator/playground/web/simulator.js`, 'utf8');
+const script = fs.readFileSync(`${__dirname}/../../harness/play/playground/web/simulator.js`, 'utf8');
 const Simulator = vm.runInThisContext(`${script}\nSimulator`);
 
 module.exports.start = async bytes => Simulator.start(await WebAssembly.compile(bytes));

@@ -5,9 +5,9 @@ use std::fmt::{self, Debug, Display};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use wrack_guarantees::sequential::{Model, OwnModel};
 use wrack_history::duration::MILLISECOND;
 use wrack_history::{Moment, Operation, Outcome, Value};
-use wrack_sequential::{Model, OwnModel};
 
 use crate::judge::Task;
 use crate::object::ObjectModel;

@@ -9,8 +9,8 @@ use std::{panic, thread};
 
 use wrack_checkers::blind_writes::uses_result;
 use wrack_checkers::{Evidence, by_code, phrase, vacuity};
+use wrack_guarantees::sequential::{ALL, OwnModel, Specification, observes};
 use wrack_history::{History, Judgement, Operation, Settings, Value, Verdict};
-use wrack_sequential::{ALL, OwnModel, Specification, observes};
 
 const CODE: &str = "LIN";
 /// With a time limit, each key first gets searches of this many states, so that a hard key cannot hide an easy violation.

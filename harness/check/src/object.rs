@@ -4,9 +4,9 @@ use std::fmt::Debug;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::marker::PhantomData;
 
+use wrack_guarantees::sequential::{Model, ModelError};
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::{Operation, SmolStr, Value};
-use wrack_sequential::{Model, ModelError};
 
 /// What one key of your system should do if operations came one at a time. It starts at its default.
 ///

@@ -1,9 +1,9 @@
 //! The catalogue that users extend. It wraps that of the runner, which cannot start real programs by itself.
 
 use wrack_checkers::Guarantee;
-use wrack_sequential::Model;
+use wrack_guarantees::sequential::Model;
 use wrack_sim::Design;
-use wrack_workloads::Entry;
+use wrack_sim::workloads::Entry;
 
 /// Everything that can be run and judged: what Wrack contains, and what you add.
 ///

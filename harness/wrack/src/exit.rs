@@ -223,7 +223,7 @@ fn end_if_stuck() {
 /// Heals active faults, prints a last line and ends the process, even if standard error is a pipe that nobody reads.
 pub fn exit_now(exit: Exit, message: &str) -> ! {
     #[cfg(feature = "systems")]
-    wrack_system_launcher::healing::heal_all();
+    wrack_cluster::launcher::healing::heal_all();
     let message = message.to_owned();
     let (done, printed) = mpsc::channel();
     let _ = thread::Builder::new().spawn(move || {

@@ -3,8 +3,8 @@
 use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
 
+use wrack_cluster::launcher::healing::{self, ActiveFault, FinalHeal};
 use wrack_history::shell;
-use wrack_system_launcher::healing::{self, ActiveFault, FinalHeal};
 
 use crate::exit::{Exit, Failure};
 

@@ -227,31 +227,28 @@ pub mod kit {
 }
 
 // Designs and their nodes.
+// Workloads, models and guarantees.
+pub use wrack_checkers::{Evidence, Guarantee, Invariant, Judge};
+pub use wrack_guarantees::sequential::{Effect, Model, ModelError};
 pub use wrack_history::catalogue::{
     Contradiction, DefaultSetting, DesignInfo, Extent, NamedDoc, ParameterInfo, ParameterKind,
     Tolerance, VariantInfo,
 };
+pub use wrack_history::catalogue::{GuaranteeInfo, ModelInfo, WorkloadInfo};
 pub use wrack_history::fact::{Fact, FactRecord, Incident, Reported, UpdateName};
+// The results of a run.
+pub use wrack_history::{Anomaly, History, Judgement, Moment, Operation, Outcome, Run, Verdict};
 pub use wrack_history::{Setting, Settings, SmolStr, TracedMessage, Value};
+// Services.
+#[cfg(feature = "service")]
+pub use wrack_io::net;
+pub use wrack_sim::client::Argument;
+pub use wrack_sim::workloads::{Entry as Workload, Question};
 pub use wrack_sim::{
     Cluster, Conditions, Context, Control, Cx, Design, Disk, DiskError, Flow, FlowContext,
     Idempotency, MessageClass, Node, NodeId, Reply, Request, Response, Stream, Tag, Wire, nodes,
     timers,
 };
-
-// Workloads, models and guarantees.
-pub use wrack_checkers::{Evidence, Guarantee, Invariant, Judge};
-pub use wrack_history::catalogue::{GuaranteeInfo, ModelInfo, WorkloadInfo};
-pub use wrack_sequential::{Effect, Model, ModelError};
-pub use wrack_sim::client::Argument;
-pub use wrack_workloads::{Entry as Workload, Question};
-
-// The results of a run.
-pub use wrack_history::{Anomaly, History, Judgement, Moment, Operation, Outcome, Run, Verdict};
-
-// Services.
-#[cfg(feature = "service")]
-pub use wrack_io::net;
 #[cfg(feature = "service")]
 pub use wrack_tokio_service::{Host, Service};
 
@@ -277,7 +274,7 @@ pub fn main(catalogue: Catalogue) -> std::process::ExitCode {
     #[cfg(feature = "systems")]
     {
         wrack_isolated_hosts::begin();
-        wrack_system_launcher::supervised::begin(&catalogue.inner);
+        wrack_cluster::launcher::supervised::begin(&catalogue.inner);
     }
     let command = || commands::dispatch(&catalogue.inner);
     #[cfg(feature = "systems")]

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
-use wrack_compat::stored;
 use wrack_history::account::Account;
 use wrack_history::action::outcome::ActionOutcome;
 use wrack_history::alert::Alert;
@@ -18,6 +17,7 @@ use wrack_plain_text::headline::{self, Headline};
 use wrack_plain_text::{summary, text};
 use wrack_reports::Stylesheet;
 use wrack_runs::group::GroupSummary;
+use wrack_store::stored;
 
 use crate::exit::Failure;
 use crate::output::{self, Kind};

@@ -12,10 +12,10 @@ use wrack_runner::Case;
 use wrack_runner::catalogue::mistakes;
 use wrack_runs::group::Group;
 use wrack_runs::pipeline::{Executed, Plan};
+use wrack_runs::search::regression;
 use wrack_scenario::{
     Diagnostics, Expectation, ImportKind, Scenario, bring_in_files, bring_in_openslo, read_openslo,
 };
-use wrack_search::regression;
 
 use crate::source::{self, Source};
 use crate::{Catalogue, Design, Guarantee, Model, Workload};

@@ -17,7 +17,7 @@ use crate::objective_chart::{Blame, Curve, ObjectiveChart};
 
 /// Data for the charts and diagrams of a report.
 ///
-/// `wrack-compat` stores it as `picture.json`.
+/// `wrack-store` stores it as `picture.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Picture {
     /// Values over time.

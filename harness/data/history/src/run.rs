@@ -56,7 +56,7 @@ pub enum ScenarioKind {
 
 /// One scenario with one seed, run and checked.
 ///
-/// `wrack-compat` stores it as `result.json`.
+/// `wrack-store` stores it as `result.json`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Run {
     /// Version of this format.

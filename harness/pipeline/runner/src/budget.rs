@@ -6,9 +6,9 @@
 use std::sync::LazyLock;
 
 use memory_stats::memory_stats;
-use wrack_driver::Doubt;
 use wrack_history::duration::{MILLISECOND, SECOND, seconds};
 use wrack_scenario::Scenario;
+use wrack_sim::driver::Doubt;
 
 use crate::request::phases;
 use crate::{parallel, timing};

@@ -3,13 +3,13 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use wrack_coverage::FunctionCoverage;
 use wrack_history::figure::Figure;
 use wrack_history::{Run, Seed};
 use wrack_scenario::{Expectation, Scenario};
 use wrack_sim::TraceLevel;
 
 use crate::catalogue::DesignEntry;
+use crate::coverage::FunctionCoverage;
 use crate::drive::LAG_CHART_OPERATIONS_MAX;
 use crate::judge::{JudgedRecord, promises};
 use crate::request::{RunRequest, Sampling, phases};

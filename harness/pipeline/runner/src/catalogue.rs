@@ -4,23 +4,22 @@ use std::sync::{Arc, Mutex};
 
 use wrack_architecture::Architecture;
 use wrack_checkers::Guarantee;
+#[cfg(feature = "designs")]
+use wrack_designs as designs;
 use wrack_engines::engines;
+use wrack_guarantees::sequential::{Model, OwnModel};
 use wrack_history::Value;
 use wrack_history::catalogue::{DesignInfo, EngineInfo};
 use wrack_history::sort::OrderBy;
 use wrack_scenario::system::own::OWN;
 use wrack_scenario::{Abilities, Scenario, System, nearest};
-use wrack_sequential::{Model, OwnModel};
+use wrack_sim::workloads::Entry;
 use wrack_sim::{Design, Registry};
-use wrack_workloads::Entry;
 
 use crate::judge::{self, JudgedRecord};
 use crate::record::Record;
 use crate::request::RunRequest;
 use crate::{architecture, design};
-
-#[cfg(feature = "designs")]
-use wrack_designs as designs;
 
 /// Replaces the reference designs in a build without them.
 #[cfg(not(feature = "designs"))]
@@ -116,7 +115,7 @@ impl Own {
     }
 
     fn each_workload(&self) -> impl Iterator<Item = &'static Entry> {
-        wrack_workloads::ALL.iter().chain(self.workloads.iter().copied())
+        wrack_sim::workloads::ALL.iter().chain(self.workloads.iter().copied())
     }
 
     fn each_guarantee(&self) -> impl Iterator<Item = &'static Guarantee> {
@@ -313,7 +312,8 @@ impl Catalogue {
     /// The names that a scenario file can use.
     pub fn names(&self) -> wrack_history::Catalogue {
         let own_models = self.own.models.iter().map(|model| model.info);
-        let mut models: Vec<_> = wrack_sequential::ALL.iter().copied().chain(own_models).collect();
+        let mut models: Vec<_> =
+            wrack_guarantees::sequential::ALL.iter().copied().chain(own_models).collect();
         models.order_by(|info| info.name);
         let (carried, services): (Vec<_>, Vec<_>) =
             self.designs.iter().partition(|entry| entry.abilities.runs_on_any_engine);

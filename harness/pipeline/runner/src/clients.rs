@@ -7,7 +7,7 @@ mod sharing;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use wrack_driver::Connections;
+use homes::Homes;
 use wrack_history::event::Note;
 use wrack_history::load::{Pace, RetryPolicy};
 use wrack_history::run::FINAL_READER;
@@ -15,11 +15,11 @@ use wrack_history::{FaultKind, SmolStr};
 use wrack_scenario::Scenario;
 use wrack_sim::NodeId;
 use wrack_sim::client::{ClientOptions, ClientPlan, Operations, RetryBudget, SURGE, SurgePlan};
+use wrack_sim::driver::Connections;
 
 use crate::record::Record;
 use crate::request::RunRequest;
 use crate::{architecture, timing};
-use homes::Homes;
 
 /// The clients of a run, with the names of all its nodes.
 pub struct ClientSet {
@@ -89,7 +89,7 @@ fn plans_and_note(
     let duration_ns = scenario.phases.faults_ns + scenario.phases.quiet_ns;
     let plans = match &scenario.operations {
         Some(operations) => {
-            wrack_workloads::explicit(operations, scenario.workload.clients, &scenario.nodes)
+            wrack_sim::workloads::explicit(operations, scenario.workload.clients, &scenario.nodes)
         }
         None => keys::planner(request).plan(planned_ns(scenario, duration_ns)),
     };
@@ -170,7 +170,7 @@ fn add_options(
         retries_failures: scenario.architecture.is_some(),
         reads: scenario.architecture.as_deref().map(architecture::clients::reads),
         needs_no_values: scenario.subject.is_none()
-            && wrack_workloads::entry(&scenario.workload.name).is_some()
+            && wrack_sim::workloads::entry(&scenario.workload.name).is_some()
             && scenario
                 .workload
                 .mix

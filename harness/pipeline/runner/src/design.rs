@@ -1,9 +1,9 @@
 //! Starts a design, on the engine of its entry.
 
-use wrack_driver::{Driver, Refusal, Start};
 use wrack_engines::engines::{self, Members, SIM};
 use wrack_engines::thread;
 use wrack_sim::client::Client;
+use wrack_sim::driver::{Driver, Refusal, Start};
 use wrack_sim::{Cluster, Conditions, Design, Member, NodeId};
 
 use crate::clients::ClientSet;

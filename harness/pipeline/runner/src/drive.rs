@@ -9,7 +9,6 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
-use wrack_driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::event::{Event, EventKind};
 use wrack_history::fault::ResolvedFault;
@@ -18,6 +17,7 @@ use wrack_nemesis::Nemesis;
 use wrack_scenario::Scenario;
 use wrack_sim::Recording;
 use wrack_sim::chance::Digest;
+use wrack_sim::driver::{Doubt, Driver, Pending, Refusal, Start, Stopped};
 use wrack_sim::platform::Platform;
 use wrack_sim::{EngineConfig, NodeId, TraceLevel};
 
@@ -159,7 +159,7 @@ fn add_details(recording: &mut Recording, faults: &[ResolvedFault]) {
     // A sum does not depend on the order of the faults in the scenario.
     let details = injected.map(|fault| Digest::of(&fault)).fold(0, u64::wrapping_add);
     recording.trace_hash = Digest::of(&(recording.trace_hash, details));
-    wrack_compat::faults::add_words(&mut recording.history, faults);
+    wrack_store::faults::add_words(&mut recording.history, faults);
 }
 
 const LAG_METRICS: [&str; 4] =
@@ -190,7 +190,7 @@ pub fn prepare(request: &RunRequest<'_>, ClientSet { names, clients, .. }: Clien
         (Rc::new(RefCell::new(nemesis)), Rc::new(RefCell::new(Watch::new(request))));
     let operations = match &scenario.operations {
         Some(operations) => operations.len(),
-        None => wrack_workloads::expected_operations(&scenario.workload, quiet_end_ns),
+        None => wrack_sim::workloads::expected_operations(&scenario.workload, quiet_end_ns),
     };
     let capacities = (0..)
         .zip(&scenario.nodes)

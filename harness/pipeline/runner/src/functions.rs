@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use wrack_guarantees::sequential::{Effect, Model, Specification};
 use wrack_history::function::{Access, Functions};
 use wrack_history::{History, Operation, Outcome, SmolStr, Value};
-use wrack_sequential::{Effect, Model, Specification};
 
 use crate::request::RunRequest;
 

@@ -5,12 +5,12 @@ use std::ops::Range;
 
 use wrack_checkers::profile::End;
 use wrack_checkers::{Derived, Evidence, Guarantee, Judge};
-use wrack_driver::Doubt;
 use wrack_history::catalogue::{DesignInfo, defaults};
 use wrack_history::derived_timer::DerivedTimer;
 use wrack_history::event::EventKind;
 use wrack_history::{History, Judgement, Settings, SmolStr, Verdict};
 use wrack_scenario::{Scenario, nearest};
+use wrack_sim::driver::Doubt;
 
 use crate::catalogue::DesignEntry;
 use crate::clients::final_sessions;

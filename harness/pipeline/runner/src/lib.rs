@@ -4,7 +4,7 @@
 //! [`judge`] turns that into a result with its verdict and objectives. On the simulator, the result
 //! depends only on scenario, variant, seed and revision.
 //!
-//! This crate starts designs and tokio services. `wrack-system-launcher` adds real programs, as entries
+//! This crate starts designs and tokio services. `wrack-cluster` adds real programs, as entries
 //! of the [`Catalogue`].
 
 mod account;
@@ -14,6 +14,7 @@ mod budget;
 mod case;
 pub mod catalogue;
 pub mod clients;
+pub mod coverage;
 mod demand;
 mod design;
 pub mod determinism;
@@ -26,6 +27,7 @@ mod monitor;
 pub mod parallel;
 pub mod progress;
 mod record;
+pub mod recorded;
 mod request;
 pub mod result;
 mod routes;
@@ -53,6 +55,6 @@ pub use catalogue::{Catalogue, Own};
 pub use judge::STATES_MAX;
 pub use record::{Observed, Record, modelled};
 pub use request::{RunRequest, Sampling, phases};
-pub use wrack_driver::Refusal;
 pub use wrack_engines::engines;
 pub use wrack_nemesis::profile as fault_profile;
+pub use wrack_sim::driver::Refusal;

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
-use wrack_driver::{Doubt, Refusal};
 use wrack_history::call_graph::CallGraph;
 use wrack_history::capacity::NodeUsage;
 use wrack_history::event::{Event, EventKind, LogLine};
@@ -15,6 +14,7 @@ use wrack_history::served::Demand;
 use wrack_history::{FactRecord, History, Judgement, SmolStr, Trace};
 use wrack_redaction::Redactor;
 use wrack_scenario::Scenario;
+use wrack_sim::driver::{Doubt, Refusal};
 use wrack_sim::record::FaultEffect;
 use wrack_sim::{Recorder, Recording};
 
@@ -196,7 +196,10 @@ pub fn modelled<'a>(history: &'a History, scenario: &Scenario) -> Cow<'a, Histor
         history.to_mut().operations.retain(|one| !system.client.is_own(&one.function));
     }
     if scenario.system().is_some_and(|system| system.has(wrack_scenario::system::DELETE)) {
-        history.to_mut().operations.retain(|one| !wrack_sequential::is_declined_delete(one));
+        history
+            .to_mut()
+            .operations
+            .retain(|one| !wrack_guarantees::sequential::is_declined_delete(one));
     }
     history
 }
@@ -230,8 +233,8 @@ mod with_conflicts {
 
 #[cfg(test)]
 mod tests {
-    use wrack_driver::Refusal;
     use wrack_history::{Anomaly, Conflict, Exhibit, Judgement};
+    use wrack_sim::driver::Refusal;
 
     use super::Record;
 

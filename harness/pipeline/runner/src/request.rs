@@ -117,7 +117,7 @@ impl<'a> RunRequest<'a> {
     }
 
     /// The workload of the scenario.
-    pub fn workload(&self) -> &'static wrack_workloads::Entry {
+    pub fn workload(&self) -> &'static wrack_sim::workloads::Entry {
         let name = &self.scenario.workload.name;
         self.design.own.workload(name).expect("the reader knows the workload")
     }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use wrack_driver::{Doubt, Refusal};
 use wrack_engines::engines;
 use wrack_history::capacity::Usage;
 use wrack_history::event::LogEntry;
@@ -14,6 +13,7 @@ use wrack_history::slo_terms::SloTerms;
 use wrack_history::{Fact, FactRecord, Judgement, Seed, SmolStr, shell};
 use wrack_scenario::{Expectation, Objective};
 use wrack_sim::TraceLevel;
+use wrack_sim::driver::{Doubt, Refusal};
 
 use crate::judge::JudgedRecord;
 use crate::record::Record;

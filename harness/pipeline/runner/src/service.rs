@@ -2,10 +2,10 @@
 
 use std::sync::{Mutex, PoisonError};
 
-use wrack_driver::Refusal;
 use wrack_history::FaultKind;
 use wrack_history::catalogue::EngineInfo;
 use wrack_history::mechanism::TcpBehaviour;
+use wrack_sim::driver::Refusal;
 use wrack_tokio_service::{Runtime, Service, Setup, Software};
 
 use crate::clients::ClientSet;

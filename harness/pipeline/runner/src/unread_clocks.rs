@@ -7,13 +7,13 @@
 //! An architecture only describes its parts. The real ones may well use a clock that their models
 //! ignore, so such a fault is not tested there.
 
-use wrack_driver::Doubt;
 use wrack_history::event::EventKind;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::{ScheduledFault, SmolStr};
 use wrack_nemesis::profile::FaultProfile;
 use wrack_plain_text::text;
 use wrack_scenario::Scenario;
+use wrack_sim::driver::Doubt;
 use wrack_sim::network::FaultHandle;
 use wrack_sim::world::ClockUse;
 use wrack_sim::{NodeId, World};

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use wrack_checkers::guards;
+use wrack_guarantees::sequential::{is_acknowledged_change, observes, only_observes};
 use wrack_history::action::{ActionKind, RollingPace};
 use wrack_history::duration::{self, MILLISECOND};
 use wrack_history::fault::ResolvedFault;
@@ -15,7 +16,6 @@ use wrack_plain_text::fault::detail;
 use wrack_plain_text::text::short_duration;
 use wrack_scenario::system::{CONNECTED, DuringFaults};
 use wrack_scenario::{Minimum, Scenario, System};
-use wrack_sequential::{is_acknowledged_change, observes, only_observes};
 
 use crate::request::phases;
 use crate::unread_clocks::{changed_clock, is_unread};

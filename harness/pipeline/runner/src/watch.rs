@@ -24,9 +24,9 @@ pub struct Samples {
     /// The states of the cluster, if they were requested.
     pub states: Vec<Moment>,
     /// The functions that members entered, if they were requested.
-    pub functions: wrack_coverage::FunctionCoverage,
+    pub functions: crate::coverage::FunctionCoverage,
     /// What the hosts of a running system sent to each other, if that was kept.
-    pub transfers: Vec<wrack_driver::Transfer>,
+    pub transfers: Vec<wrack_sim::driver::Transfer>,
     /// The names and texts of the logs of its members, if a run in virtual time was traced.
     pub logs: Vec<(String, String)>,
     /// Present if the run has a finding after it continued from a snapshot.

@@ -10,6 +10,8 @@
 //! The command line adds progress, signals and files.
 
 pub mod gameday;
+pub mod gate;
 pub mod group;
 pub mod pipeline;
+pub mod search;
 pub mod tally;

@@ -21,20 +21,6 @@ mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Serialize;
-use wrack_coverage::{CoverageTally, Summary};
-use wrack_history::comparison::Comparison;
-use wrack_history::figure::MetricSummary;
-use wrack_history::gameday::Standing;
-use wrack_history::outage_matrix::OutageCount;
-use wrack_history::{FaultKind, Seed, SmolStr};
-use wrack_runner::swarm::{self, Coverage};
-
-use crate::group::{Group, GroupSummary};
-use crate::tally::call_sites::SweepCallSites;
-use crate::tally::errors::SweepErrors;
-use crate::tally::exits::SweepExits;
-use crate::tally::recoveries::LateRecoveries;
 pub use caveats::Caveat;
 use comparison::Verdicts;
 use figures::Figures;
@@ -44,8 +30,22 @@ use kinds::Kinds;
 pub use kinds::Signature;
 pub use known::{KnownFinding, KnownFindings};
 pub use record::{RunRecord, Unexpected, UnsuccessfulAction};
+use serde::Serialize;
 pub use sighting::{Breach, Family, Sighting, Size};
 pub use traffic::{CallTraffic, Durations, Traffic};
+use wrack_history::comparison::Comparison;
+use wrack_history::figure::MetricSummary;
+use wrack_history::gameday::Standing;
+use wrack_history::outage_matrix::OutageCount;
+use wrack_history::{FaultKind, Seed, SmolStr};
+use wrack_runner::coverage::{CoverageTally, Summary};
+use wrack_runner::swarm::{self, Coverage};
+
+use crate::group::{Group, GroupSummary};
+use crate::tally::call_sites::SweepCallSites;
+use crate::tally::errors::SweepErrors;
+use crate::tally::exits::SweepExits;
+use crate::tally::recoveries::LateRecoveries;
 
 /// A single seed is a replay, which need not reach every situation and fault of its swarm.
 const COVERAGE_SEEDS_MIN: u64 = 2;

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use wrack_driver::{Doubt, Driver, Start, Stopped, has_finished};
+use wrack_sim::driver::{Doubt, Driver, Start, Stopped, has_finished};
 use wrack_sim::{Carried, Controller, Engine, Node, Observer, World};
 
 use crate::cluster::SharedCluster;

@@ -1,8 +1,8 @@
 //! The available engines and their properties.
 
-use wrack_driver::{Driver, Start};
 use wrack_history::catalogue::EngineInfo;
 use wrack_sim::Node;
+use wrack_sim::driver::{Driver, Start};
 use wrack_sim::engine::Boot;
 
 use crate::simulated::OnSimulator;

@@ -1,6 +1,6 @@
 //! The driver of nodes on the simulator.
 
-use wrack_driver::{Doubt, Driver, Simulator, Start, Stopped, has_finished};
+use wrack_sim::driver::{Doubt, Driver, Simulator, Start, Stopped, has_finished};
 use wrack_sim::{Engine, Node, World};
 
 use crate::engines::Members;

@@ -3,11 +3,11 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use wrack_driver::{Doubt, Start};
 use wrack_history::catalogue::EngineInfo;
 use wrack_history::load::Environment;
 use wrack_history::setting::Delay;
 use wrack_history::{Fact, FactRecord};
+use wrack_sim::driver::{Doubt, Start};
 use wrack_sim::network::{LinkAction, LinkRule, Messages};
 use wrack_sim::world::{DiskFault, DiskTrouble, TailChance};
 use wrack_sim::{Controller, Cx, EngineConfig, Node, NodeId, Recording, TraceLevel, World};

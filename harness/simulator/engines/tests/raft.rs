@@ -6,7 +6,6 @@ use std::rc::Rc;
 
 use wrack_checkers::{Evidence, by_code};
 use wrack_designs::raft::RaftDesign;
-use wrack_driver::Start;
 use wrack_engines::engines::{self, Members};
 use wrack_engines::thread;
 use wrack_history::catalogue::{EngineInfo, defaults};
@@ -14,6 +13,7 @@ use wrack_history::load::{Environment, KeyDistribution, Pace, RetryKey, RetryPol
 use wrack_history::setting::Delay;
 use wrack_history::{Fact, Setting, Settings, SmolStr, Verdict};
 use wrack_sim::client::{Client, ClientPlan};
+use wrack_sim::driver::Start;
 use wrack_sim::engine::Boot;
 use wrack_sim::network::{LinkAction, LinkRule, Messages, NodeSet, RuleId};
 use wrack_sim::{
@@ -167,7 +167,7 @@ fn cluster(variant: &str) -> Cluster {
 
 fn boot(variant: &str, seed: u64) -> Boot<RaftMember> {
     let cluster = cluster(variant);
-    let plans = wrack_workloads::plan(&workload(), seed, DURATION_NS - 2 * SECOND);
+    let plans = wrack_sim::workloads::plan(&workload(), seed, DURATION_NS - 2 * SECOND);
     let entries: Vec<_> = cluster.servers().collect();
     Box::new(move |id: NodeId, _| {
         let Some(client) = id.index().checked_sub(SERVERS) else {

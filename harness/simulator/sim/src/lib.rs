@@ -12,6 +12,7 @@ pub mod clock;
 pub mod describe;
 pub mod design;
 pub mod disk;
+pub mod driver;
 pub mod engine;
 pub mod flow;
 mod links;
@@ -26,6 +27,7 @@ pub mod record;
 mod short_queue;
 mod timers;
 pub mod wire;
+pub mod workloads;
 pub mod world;
 
 pub use callbacks::wait_for_stuck;

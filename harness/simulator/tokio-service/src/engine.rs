@@ -1,9 +1,9 @@
 //! What a run needs of turmoil or madsim: hosts that run tasks, and links between them.
 
 use tokio::sync::oneshot::{self, error::TryRecvError};
-use wrack_driver::Doubt;
 use wrack_history::duration::MILLISECOND;
 use wrack_sim::NodeId;
+use wrack_sim::driver::Doubt;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 
 use crate::Task;

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use wrack_driver::{Doubt, Refusal};
 use wrack_history::duration::{MILLISECOND, SECOND, short};
 use wrack_history::{History, Outcome, SmolStr, Value};
+use wrack_sim::driver::{Doubt, Refusal};
 use wrack_sim::{NodeId, Reply, Request};
 
 use crate::engine::Job;

@@ -15,10 +15,10 @@ use ::madsim::runtime::Runtime;
 use ::madsim::task;
 use ::madsim::time::{TimeHandle, sleep};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use wrack_driver::Doubt;
 use wrack_history::SmolStr;
 use wrack_history::setting::Delay;
 use wrack_sim::chance::{Purpose, Stream};
+use wrack_sim::driver::Doubt;
 use wrack_sim::network::{FaultHandle, LinkAction, LinkRule, RuleId};
 use wrack_sim::{EngineConfig, NodeId};
 

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use wrack_driver::End;
 use wrack_history::trace::{EventContent, MessageContent};
 use wrack_history::{Trace, TraceKind, TracedMessage};
 use wrack_redaction::Redactor;
 use wrack_sim::TraceLevel;
+use wrack_sim::driver::End;
 use wrack_wire::{Labelled, Labeller, Segment};
 
 /// What one socket has sent to another.

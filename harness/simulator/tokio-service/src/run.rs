@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use wrack_clock::{Escape, Machine, Target};
-use wrack_driver::{Connections, Doubt, Driver, Refusal, Start, Stopped};
 use wrack_history::event::ErrorClass;
 use wrack_history::mechanism::TcpBehaviour;
 use wrack_history::sort::OrderBy;
@@ -14,6 +13,7 @@ use wrack_history::trace::EventContent;
 use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
 use wrack_io::simulated::Disk;
 use wrack_sim::chance::{Digest, Purpose, Stream};
+use wrack_sim::driver::{Connections, Doubt, Driver, Refusal, Start, Stopped};
 use wrack_sim::world::ClockUse;
 use wrack_sim::{Cluster, Controller, EngineConfig, NodeId, Observer, Recorder, Recording, World};
 

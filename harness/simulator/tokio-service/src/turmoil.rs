@@ -21,16 +21,17 @@ use std::task::{self, Poll};
 use std::time::{Duration, UNIX_EPOCH};
 
 use ::turmoil::{Builder, Sim};
+use links::Links;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::LocalSet;
 use wrack_clock::Machine;
-use wrack_driver::Doubt;
 use wrack_history::SmolStr;
 use wrack_history::event::EventKind;
 use wrack_history::mechanism::TcpBehaviour;
 use wrack_io::simulated::connections::{self, Connections};
 use wrack_sim::NodeId;
 use wrack_sim::clock::WALL_EPOCH_NS;
+use wrack_sim::driver::Doubt;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
 
 use crate::context::Context;
@@ -38,7 +39,6 @@ use crate::engine::{Engine, TICK_NS};
 use crate::run::Wiring;
 use crate::state::{Member, State};
 use crate::{Task, seeds, tcp};
-use links::Links;
 
 /// Maximum number of TCP segments, connections or datagrams that may wait at a socket.
 const WAITING_MAX: usize = 1 << 12;

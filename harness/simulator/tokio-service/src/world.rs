@@ -1,9 +1,9 @@
 //! The world that the nemesis acts on, between two ticks.
 
-use wrack_driver::Doubt;
 use wrack_history::history::NemesisEvent;
 use wrack_history::trace::EventContent;
 use wrack_history::{Fact, SmolStr, TraceKind};
+use wrack_sim::driver::Doubt;
 use wrack_sim::network::{FaultHandle, LinkRule, Messages, RuleId};
 use wrack_sim::record::FaultEffect;
 use wrack_sim::world::{ClockUse, DiskFault, TailChance};

@@ -1,8 +1,8 @@
 //! Recognises operations that observe nothing. A history of such operations is legal in every
 //! order, so it proves nothing about the system.
 
+use wrack_guarantees::sequential::{Model, Specification, observes};
 use wrack_history::{Operation, Value};
-use wrack_sequential::{Model, Specification, observes};
 
 use crate::{learns_nothing, phrase};
 
@@ -67,8 +67,8 @@ fn own_model_can_refuse(operations: &[&Operation], specification: Specification<
 mod tests {
     use std::collections::BTreeSet;
 
+    use wrack_guarantees::sequential::{ModelError, OwnModel};
     use wrack_history::catalogue::ModelInfo;
-    use wrack_sequential::{ModelError, OwnModel};
 
     use super::*;
     use crate::support::story;

@@ -5,10 +5,10 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use rustc_hash::FxHashMap;
+use wrack_guarantees::sequential::{OwnModel, Specification};
 use wrack_history::event::Event;
 use wrack_history::run::Phases;
 use wrack_history::{Fact, FactRecord, History, Moment, NodeIndex, Operation, SmolStr, Value};
-use wrack_sequential::{OwnModel, Specification};
 
 use crate::support::applied::AppliedOrder;
 use crate::support::effects;

@@ -4,8 +4,8 @@
 //! these counts with the minimums that the scenario declares.
 
 use rustc_hash::FxHashMap;
+use wrack_guarantees::sequential::{is_ok_observation, may_change};
 use wrack_history::{History, Operation};
-use wrack_sequential::{is_ok_observation, may_change};
 
 /// Counts of the operations in a history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

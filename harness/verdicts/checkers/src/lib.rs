@@ -40,13 +40,16 @@ mod sessions;
 mod support;
 pub mod vacuity;
 
-use wrack_history::catalogue::{GuaranteeInfo, defaults};
-use wrack_history::{FactRecord, History, Judgement, Operation, Settings, SmolStr};
-
+pub use consistency::linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
+pub use evidence::{Derived, Evidence, STATES_MAX};
+#[cfg(feature = "all")]
+pub use health::liveness::{COLLAPSE_RULE, judge_late_progress};
 pub use wrack_guarantees::{
     EXCESSES, EXIT, LOST_WRITES, UNLISTED_ANOMALIES, UNVERIFIED_WRITES, VIOLATIONS, WATCH, code_of,
     explanation, is_transactional, judges_siblings, knows_model, names, phrase, profile,
 };
+use wrack_history::catalogue::{GuaranteeInfo, defaults};
+use wrack_history::{FactRecord, History, Judgement, Operation, Settings, SmolStr};
 
 #[cfg(feature = "all")]
 pub use self::{
@@ -65,10 +68,6 @@ pub use self::{
     replication::replica_value::replica_value,
     sessions::is_one as is_of_sessions,
 };
-pub use consistency::linearizability::{KeyVerdict, Witness, is_linearizable, verdicts, witnesses};
-pub use evidence::{Derived, Evidence, STATES_MAX};
-#[cfg(feature = "all")]
-pub use health::liveness::{COLLAPSE_RULE, judge_late_progress};
 
 /// Tests use the random histories and the reference of `examples/exhaustive`.
 #[cfg(test)]
@@ -309,7 +308,7 @@ mod tests {
         let checked = Vec::from_iter(ALL.iter().map(|guarantee| guarantee.info.code));
         let profiled =
             Vec::from_iter(wrack_guarantees::PROFILES.iter().map(|profile| profile.code));
-        assert_eq!(checked, profiled, "update harness/verdicts/guarantees/src/profiles.rs");
+        assert_eq!(checked, profiled, "update harness/data/guarantees/src/profiles.rs");
         for (name, code) in super::level_names() {
             assert_eq!(super::profile(code).name, name);
         }

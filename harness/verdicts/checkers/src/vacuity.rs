@@ -1,7 +1,7 @@
 //! Recognises a recorded history that could not have violated a guarantee. `wrack check` and the crate `wrack-check` share this rule.
 
+use wrack_guarantees::sequential::{Specification, is_refused};
 use wrack_history::{History, Judgement, Operation};
-use wrack_sequential::{Specification, is_refused};
 
 use crate::blind_writes::has_only_blind_writes;
 use crate::learns_nothing;

@@ -92,7 +92,7 @@ fn is_valid_and_shown(random: &Random) -> bool {
 fn every_model_has_an_oracle_and_random_histories() {
     // The oracles of these models stand beside their checkers.
     let transactional = ["etcd", "list-append", "rw-register"];
-    let all = wrack_sequential::ALL.iter().map(|info| info.name);
+    let all = wrack_guarantees::sequential::ALL.iter().map(|info| info.name);
     let expected: Vec<&str> = all.filter(|name| !transactional.contains(name)).collect();
     for model in &expected {
         assert!(

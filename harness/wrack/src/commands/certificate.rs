@@ -6,8 +6,8 @@ use std::io::BufReader;
 use wrack_history::certificate::Certificate;
 use wrack_history::shell;
 use wrack_importers::Reading;
-use wrack_recorded_history::{certificate, secrets};
 use wrack_runner::Catalogue;
+use wrack_runner::recorded::{certificate, secrets};
 
 use super::check::{format, initial, read_history};
 use crate::cli::VerifyCertificate;

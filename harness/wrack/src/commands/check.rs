@@ -9,11 +9,14 @@ mod watch;
 use std::path::Path;
 
 use clap::ValueEnum;
+use footprint::Footprint;
+use outcome::Outcome;
+use watch::Watch;
 use wrack_checkers::ANOMALIES;
 use wrack_history::check::{Assumption, Check};
 use wrack_history::{Run, Setting, Value, Verdict, duration, shell};
 use wrack_importers::{Reading, Recorded};
-use wrack_recorded_history::{Asked, CheckOptions, Question};
+use wrack_runner::recorded::{Asked, CheckOptions, Question};
 use wrack_runner::{Catalogue, parallel};
 
 use crate::cli::{self, VersionOrder};
@@ -22,9 +25,6 @@ use crate::commands::parts::{self, Source};
 use crate::exit::{Exit, Failure};
 use crate::memory;
 use crate::output::{Kind, preflight};
-use footprint::Footprint;
-use outcome::Outcome;
-use watch::Watch;
 
 /// Reads and checks each history, and prints the outcomes in the order of the histories.
 pub fn check(designs: &Catalogue, options: &cli::Check) -> Result<Exit, Failure> {
@@ -186,10 +186,10 @@ fn judge(
         certify: options.certificate.is_some(),
         own: designs.own(),
     };
-    let report = |progress: wrack_recorded_history::Progress<'_>| watch.update(&progress);
+    let report = |progress: wrack_runner::recorded::Progress<'_>| watch.update(&progress);
     let clock_error_ns = options.clock_error;
     let beside = CheckOptions { ignored: &ignored, clock_error_ns, watch: Some(&report) };
-    Ok(wrack_recorded_history::check_beside(&source.name, imported.into(), &question, &beside))
+    Ok(wrack_runner::recorded::check_beside(&source.name, imported.into(), &question, &beside))
 }
 
 /// What the options ask of a history with their model.
@@ -303,7 +303,7 @@ pub fn asked(
 ) -> Result<(Option<Value>, Vec<Asked>), Failure> {
     let (model, settings) = model(options)?;
     let (initial, own) = (initial(options.initial.as_deref())?.or(settings), designs.own());
-    wrack_recorded_history::verify_model(model, initial.as_ref(), own)
+    wrack_runner::recorded::verify_model(model, initial.as_ref(), own)
         .map_err(|error| Failure::usage(error.to_string()))?;
     Ok((initial, guarantees(designs, options)?))
 }
@@ -311,7 +311,7 @@ pub fn asked(
 /// Errors: unknown guarantee or setting.
 fn guarantees(designs: &Catalogue, options: &cli::Check) -> Result<Vec<Asked>, Failure> {
     let guarantees =
-        options.guarantees.iter().map(|text| wrack_recorded_history::asked(text, designs.own()));
+        options.guarantees.iter().map(|text| wrack_runner::recorded::asked(text, designs.own()));
     let guarantees: Result<Vec<Asked>, _> = guarantees.collect();
     let mut guarantees = guarantees.map_err(Failure::usage)?;
     if options.order == Some(VersionOrder::Acknowledged) {

@@ -121,7 +121,7 @@ pub(super) fn digests(run: Run) -> String {
     let mut run = Run { picture: Picture::default(), ..run };
     // Notes tell of the machine, such as a file that has changed during one of the runs.
     run.events.retain(|event| !matches!(event.kind, EventKind::Note(_)));
-    let result = wrack_compat::stored::result_json(&mut run).into_bytes();
+    let result = wrack_store::stored::result_json(&mut run).into_bytes();
     let report = wrack_reports::html(&run);
     format!(
         "{} {} trace {} history {:016x} result {:016x} report {:016x}\n",

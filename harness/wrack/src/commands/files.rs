@@ -6,12 +6,12 @@ use std::sync::Mutex;
 
 use wrack_history::{Catalogue as Names, shell};
 use wrack_runner::Catalogue;
+use wrack_runs::search::regression;
 use wrack_scenario::{
     ALTERNATIVE, Given, ImportKind, Override, Scenario, bring_in_files, bring_in_openslo,
     bring_in_system, design_of, is_other_file, is_playlist, read_openslo, resembles_scenario,
     system_file, value_files, with_overrides,
 };
-use wrack_search::regression;
 
 use super::system::{compose, is_repeated};
 use crate::cli::SchemaKind;

@@ -14,12 +14,15 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use chrono::{DateTime, Datelike, Utc};
-use wrack_gate::{Baseline, Checks, Context, Known, METRICS, Observed, Observer, Problem, decide};
+use parts::{Parts, Placed};
 use wrack_history::gate::Level;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Catalogue as Names, Run, ScenarioKind, shell};
 use wrack_reports::GateLocations;
 use wrack_runner::{Case, Catalogue, Purpose, engines, result};
+use wrack_runs::gate::{
+    Baseline, Checks, Context, Known, METRICS, Observed, Observer, Problem, decide,
+};
 use wrack_runs::pipeline::{Executed, Plan, PlannedGroup};
 use wrack_scenario::{Date, Policy, read_policy};
 
@@ -30,7 +33,6 @@ use crate::exit::{Exit, Failure};
 use crate::output::{self, GateFolder, print, read_text};
 use crate::results;
 use crate::source;
-use parts::{Parts, Placed};
 
 const DIFFERENT: &str = "the same seed gave two different runs";
 /// Without `--seeds`, a swarm runs up to this many seeds to reach its required situations and faults.

@@ -1,7 +1,7 @@
 //! `wrack generate-history`: writes a history whose correct verdict is known.
 
 use wrack_history::codec;
-use wrack_workloads::generated::{self, Kind, Shape};
+use wrack_sim::workloads::generated::{self, Kind, Shape};
 
 use crate::cli::{GenerateHistory, HistoryKind};
 use crate::exit::{Exit, Failure};

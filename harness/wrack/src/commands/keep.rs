@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use wrack_history::shell;
 use wrack_plain_text::text::counted;
 use wrack_runner::{Case, Catalogue};
+use wrack_runs::search::regression::{self, Origin};
+use wrack_runs::search::shrink::{Goal, Shrunk, write_down};
 use wrack_scenario::regression::Rate;
 use wrack_scenario::{Override, Scenario};
-use wrack_search::regression::{self, Origin};
-use wrack_search::shrink::{Goal, Shrunk, write_down};
 
 use super::reduction::Reduction;
 use super::rerun::{self, Rerun};

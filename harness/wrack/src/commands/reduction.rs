@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use wrack_plain_text::text::counted;
 use wrack_runner::catalogue::DesignEntry;
+use wrack_runs::search::shrink::{Budget, Goal, NoStory, Shrunk, Size};
 use wrack_scenario::Scenario;
-use wrack_search::shrink::{Budget, Goal, NoStory, Shrunk, Size};
 
 use super::now;
 use super::rerun::Rerun;

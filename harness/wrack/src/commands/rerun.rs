@@ -9,11 +9,11 @@ use wrack_history::{Run, ScenarioKind, ScheduledFault, shell};
 use wrack_plain_text::{summary, text};
 use wrack_runner::catalogue::DesignEntry;
 use wrack_runner::{Case, Catalogue, determinism, engines, swarm};
+use wrack_runs::search::shrink::{Goal, NoStory};
 use wrack_scenario::system::Time;
 use wrack_scenario::{
     Abilities, Diagnostics, Expectation, Given, Scenario, System, appended_overrides,
 };
-use wrack_search::shrink::{Goal, NoStory};
 
 use super::system::{again, changed_programs, system_of};
 use super::{files, with_engine};

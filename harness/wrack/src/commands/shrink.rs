@@ -7,8 +7,8 @@ use serde_json::json;
 use wrack_history::shell;
 use wrack_plain_text::text::counted;
 use wrack_runner::Catalogue;
-use wrack_search::regression::{self, Origin};
-use wrack_search::shrink::{Goal, Shrunk, shrink as search};
+use wrack_runs::search::regression::{self, Origin};
+use wrack_runs::search::shrink::{Goal, Shrunk, shrink as search};
 
 use super::reduction::Reduction;
 use super::rerun::Rerun;

@@ -26,6 +26,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::ValueEnum;
+pub use description::{all, read as read_system, system_of};
+pub use placement::Placement;
 use wrack_history::{Run, SmolStr, shell};
 use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{Scenario, Subject, System};
@@ -33,9 +35,6 @@ use wrack_scenario::{Scenario, Subject, System};
 use super::rerun::scenario_of;
 use crate::cli;
 use crate::exit::{Exit, Failure};
-
-pub use description::{all, read as read_system, system_of};
-pub use placement::Placement;
 
 /// Returns the run if the system started.
 ///
@@ -65,30 +64,30 @@ pub fn is_repeated() -> bool {
 /// The programs of a result that are not the same files any more.
 pub fn changed_programs(result: &Run, scenario: &Scenario) -> BTreeSet<SmolStr> {
     let Some(system) = scenario.system() else { return BTreeSet::new() };
-    if_built!(wrack_system_launcher::supervised::changed_programs(result, system))
+    if_built!(wrack_cluster::launcher::supervised::changed_programs(result, system))
         .unwrap_or_default()
 }
 
 /// The processor time of the runs in virtual time that have ended.
 pub fn supervised_cpu_time() -> Duration {
-    if_built!(wrack_system_launcher::supervised::cpu_time()).unwrap_or_default()
+    if_built!(wrack_cluster::launcher::supervised::cpu_time()).unwrap_or_default()
 }
 
 /// The CPU time of this thread, and of the runs in virtual time that it has completed.
 pub fn thread_cpu_time() -> Duration {
     let supervised: Duration =
-        if_built!(wrack_system_launcher::supervised::thread_cpu_time()).unwrap_or_default();
+        if_built!(wrack_cluster::launcher::supervised::thread_cpu_time()).unwrap_or_default();
     supervised + cpu_time::ThreadTime::now().as_duration()
 }
 
 /// Lines about the snapshots that runs in virtual time could not use. Verbose ones also tell what they have used.
 pub fn snapshots(is_verbose: bool) -> String {
-    if_built!(wrack_system_launcher::supervised::snapshots(is_verbose)).unwrap_or_default()
+    if_built!(wrack_cluster::launcher::supervised::snapshots(is_verbose)).unwrap_or_default()
 }
 
 /// The most threads that one of Maelstrom's programs has had.
 pub fn threads_max() -> usize {
-    if_built!(wrack_system_launcher::system::threads_max()).unwrap_or(0)
+    if_built!(wrack_cluster::launcher::system::threads_max()).unwrap_or(0)
 }
 
 /// Starts the system of a case, and returns the exchanges of its smoke test.
@@ -99,7 +98,7 @@ pub fn smoke_test(case: Case<'_>, seed: u64) -> Result<String, Failure> {
         let message = "--rehearse needs a running system with `[system.client]`: add --system";
         return Err(Failure::usage(message));
     }
-    if_built!(wrack_system_launcher::system::smoke_test(case, seed).map_err(Failure::from)?)
+    if_built!(wrack_cluster::launcher::system::smoke_test(case, seed).map_err(Failure::from)?)
 }
 
 /// Verifies that the system of a case starts, before a sweep that begins with this seed.
@@ -107,7 +106,7 @@ pub fn smoke_test(case: Case<'_>, seed: u64) -> Result<String, Failure> {
 /// Errors: it does not, or its description does not fit it.
 pub fn smoke_test_for_sweep(case: Case<'_>, seed: u64) -> Result<(), Failure> {
     if_built!(
-        wrack_system_launcher::system::smoke_test_for_sweep(case, seed).map_err(Failure::from)?
+        wrack_cluster::launcher::system::smoke_test_for_sweep(case, seed).map_err(Failure::from)?
     )
 }
 
@@ -121,7 +120,7 @@ pub fn visit(
     command: &str,
 ) -> Result<(String, bool), Failure> {
     if_built!({
-        let visited = wrack_system_launcher::supervised::visit(case, seed, at_ns, command)
+        let visited = wrack_cluster::launcher::supervised::visit(case, seed, at_ns, command)
             .map_err(Failure::from)?;
         (visited.output, visited.is_ok)
     })
@@ -150,7 +149,7 @@ pub fn stored(designs: &Catalogue, result: &Run) -> Result<Run, Failure> {
     let designs = with_systems(designs, [&scenario]);
     let case =
         Case { scenario: &scenario, design: designs.of(&scenario), variant: &scenario.variants[0] };
-    if_built!(wrack_system_launcher::system::judge_again(case, result))
+    if_built!(wrack_cluster::launcher::system::judge_again(case, result))
 }
 
 /// A scenario, or that of a result, and the designs to repeat its run: with its system, if that took the place of a design.
@@ -191,7 +190,7 @@ fn with_systems<'a>(
     scenarios: impl IntoIterator<Item = &'a Scenario>,
 ) -> Catalogue {
     let systems = scenarios.into_iter().filter_map(Scenario::system);
-    if_built!(systems.fold(designs.clone(), wrack_system_launcher::register))
+    if_built!(systems.fold(designs.clone(), wrack_cluster::launcher::register))
         .unwrap_or_else(|_| designs.clone())
 }
 
@@ -208,7 +207,7 @@ pub fn fitted(
         Failure::input(lines.collect::<Vec<_>>().join("\n"))
     };
     if_built!(
-        wrack_system_launcher::system::fit(scenario, subject, designs)
+        wrack_cluster::launcher::system::fit(scenario, subject, designs)
             .map_err(|why| unfit(why.0))?
     )
 }
@@ -218,11 +217,11 @@ mod tests {
     use std::collections::BTreeSet;
     use std::path::PathBuf;
 
+    use wrack_cluster::launcher::system::fit;
     use wrack_history::Target;
     use wrack_runner::Catalogue;
     use wrack_runner::swarm::draw;
     use wrack_scenario::{Scenario, Subject};
-    use wrack_system_launcher::system::fit;
 
     use crate::commands::files;
     use crate::exit::Exit;

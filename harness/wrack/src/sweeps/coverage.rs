@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use wrack_coverage::{CoverageTally, Listing, Summary};
-use wrack_plain_text::human::document;
 #[cfg(feature = "systems")]
-use wrack_system_launcher::read_listing;
+use wrack_cluster::launcher::read_listing;
+use wrack_plain_text::human::document;
+use wrack_runner::coverage::{CoverageTally, Listing, Summary};
 
 use crate::exit::Failure;
 use crate::output::{self, Kind};
@@ -23,7 +23,7 @@ pub fn finish(
     let listings = keep_listings(&[], folder, tally)?;
     let summary = Summary::new(tally, &listings);
     let mut lines = summary.lines(is_verbose);
-    let (lcov, path) = (wrack_coverage::lcov(tally, &listings), folder.join(LCOV));
+    let (lcov, path) = (wrack_runner::coverage::lcov(tally, &listings), folder.join(LCOV));
     if !lcov.is_empty() {
         output::write(&path, Kind::Coverage, lcov)?;
         lines.push(format!("all functions (an inlined call enters none): {}", path.display()));

@@ -6,14 +6,14 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use wrack_gate::Context;
 use wrack_history::Seed;
 use wrack_history::seed::SEED_END;
 use wrack_runner::{Case, result};
+use wrack_runs::gate::Context;
 use wrack_runs::pipeline::PlannedGroup;
+use wrack_runs::search::guide::Guide;
 use wrack_runs::tally::comparison::Grid;
 use wrack_runs::tally::{KnownFindings, RunRecord, Tally};
-use wrack_search::guide::Guide;
 
 use super::provenance::Provenance;
 use super::shards::{self, Shard};

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use wrack_coverage::Summary;
 use wrack_history::SmolStr;
 use wrack_history::comparison::Comparison;
 use wrack_history::gameday::Standing;
 use wrack_plain_text::document::{Document, Line};
 use wrack_reports::{Stylesheet, Sweep, SweepGroup, SweepObjective};
+use wrack_runner::coverage::Summary;
 use wrack_runner::swarm::kind_of;
 use wrack_runs::group::objective::ObjectiveSummary;
 use wrack_runs::tally::{self, GroupReport, Report, Tally};

@@ -20,8 +20,8 @@ use wrack_history::picture::Necessity;
 use wrack_history::{Run, SmolStr};
 use wrack_plain_text::{cause, summary};
 use wrack_runner::{Case, Catalogue, parallel, swarm};
+use wrack_runs::search::shrink::{Budget, Goal, shrink};
 use wrack_scenario::{Expectation, Scenario};
-use wrack_search::shrink::{Budget, Goal, shrink};
 
 use crate::manual::{cell, matches_file, scenarios};
 use crate::program::{read_json, run};

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use wrack_history::certificate::{Certificate, FORMAT};
 use wrack_history::check::{Check, Recording};
 use wrack_history::{Judgement, Verdict};
-use wrack_recorded_history::{Question, asked};
+use wrack_runner::recorded::{Question, asked};
 use wrack_runner::{Own, STATES_MAX};
 
-#[path = "../../../importers/tests/conformance/cases.rs"]
+#[path = "../../../data/importers/tests/conformance/cases.rs"]
 mod cases;
 
 use cases::{Case, cases};
@@ -34,7 +34,7 @@ fn judged(case: &Case) -> (Check, bool) {
         certify: true,
         own: &own,
     };
-    let check = wrack_recorded_history::check(&case.name, recording.clone(), &question);
+    let check = wrack_runner::recorded::check(&case.name, recording.clone(), &question);
     verify(case, &check, &recording);
     (check, recording.has_times())
 }
@@ -57,7 +57,7 @@ fn verify(case: &Case, check: &Check, recording: &Recording) {
         return;
     }
     let shown =
-        wrack_recorded_history::certificate::verify(&certificate, recording, &Own::default());
+        wrack_runner::recorded::certificate::verify(&certificate, recording, &Own::default());
     let shown = shown.unwrap_or_else(|reason| panic!("{}: {reason}", case.name));
     let hold = check.levels.iter().filter(|(_, holds)| *holds == Some(true));
     let is_linearizable = usize::from(has_linearizations(check));

@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
-use wrack_gate::{Baseline, Known, Observed, decide};
 use wrack_history::gate::Measured;
+use wrack_runs::gate::{Baseline, Known, Observed, decide};
 use wrack_scenario::{Date, Policy, metric_of};
 
 use crate::program::{run_in, short_scenario};
@@ -32,7 +32,7 @@ fn measure(scenario: &str) -> Runs {
     let of_seed = |seed: usize| {
         let figure = |(name, all): (&String, &Measured)| {
             let is_of_all_seeds =
-                wrack_gate::METRICS.iter().any(|metric| metric.name == metric_of(name));
+                wrack_runs::gate::METRICS.iter().any(|metric| metric.name == metric_of(name));
             let events = if is_of_all_seeds { all.events / SEEDS as u64 } else { all.events };
             Some((name.clone(), Measured { number: group.by_seed[name][seed]?, events, ..*all }))
         };

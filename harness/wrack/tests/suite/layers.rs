@@ -1,23 +1,17 @@
 //! The layers of the architecture page, and what no dependency may bring in.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::program::root;
 
-/// For each crate in the table of the architecture page, the crates that it uses.
-fn documented() -> BTreeMap<String, BTreeSet<String>> {
+/// The folders in the architecture page's table of layers, lowest first.
+fn layers() -> Vec<PathBuf> {
     let page = std::fs::read_to_string(root().join("docs/internals/architecture.md")).unwrap();
-    let rows = page.lines().map(|line| line.split(" | ").collect::<Vec<_>>());
-    let crates = rows.filter_map(|cells| match &cells[..] {
-        [name, _, _, uses] => Some((name.strip_prefix("| `")?.strip_suffix('`')?.into(), *uses)),
-        _ => None,
-    });
-    let names = |uses: &str| -> BTreeSet<String> {
-        let uses = uses.trim_end_matches(" |").trim_matches(['|', ' ']);
-        uses.split(", ").filter(|name| !name.is_empty()).map(str::to_owned).collect()
-    };
-    crates.map(|(name, uses)| (name, names(uses))).collect()
+    let section = page.split("\n## ").find(|section| section.starts_with("Layers")).unwrap();
+    let folders = section.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
+    folders.map(|folder| root().join(folder).canonicalize().unwrap()).collect()
 }
 
 /// The text of the pages that name files and functions.
@@ -26,8 +20,8 @@ fn pages_about_the_code() -> String {
     ["architecture.md", "extending.md", "simulator.md"].map(|name| read(name).unwrap()).concat()
 }
 
-/// For each crate of the workspace, the crates of the workspace that it depends on.
-fn arrows() -> BTreeMap<String, BTreeSet<String>> {
+/// For the folder of each crate in the workspace, the folders of our crates that it depends on.
+fn dependencies() -> BTreeMap<PathBuf, Vec<PathBuf>> {
     let words = ["metadata", "--format-version", "1", "--no-deps", "--offline"];
     let output = Command::new(env!("CARGO")).args(words).current_dir(root()).output().unwrap();
     let metadata: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -37,16 +31,41 @@ fn arrows() -> BTreeMap<String, BTreeSet<String>> {
             let dependencies = package["dependencies"].as_array().unwrap().iter();
             let ours = dependencies
                 .filter(|dependency| dependency["kind"].is_null())
-                .filter_map(|dependency| dependency["name"].as_str()?.strip_prefix("wrack-"))
-                .map(str::to_owned);
-            (package["name"].as_str().unwrap().to_owned(), ours.collect())
+                .filter_map(|dependency| dependency["path"].as_str())
+                .map(PathBuf::from);
+            let manifest = Path::new(package["manifest_path"].as_str().unwrap());
+            (manifest.parent().unwrap().to_owned(), ours.collect())
         })
         .collect()
 }
 
 #[test]
-fn crates_use_what_the_architecture_page_says() {
-    assert_eq!(arrows(), documented());
+fn no_crate_depends_on_a_higher_layer() {
+    let layers = layers();
+    let layer = |folder: &Path| {
+        let position = layers.iter().position(|layer| folder.starts_with(layer));
+        position.unwrap_or_else(|| panic!("{} is in no layer", folder.display()))
+    };
+    let mut checked = 0;
+    for (folder, dependencies) in dependencies() {
+        for dependency in dependencies {
+            assert!(layer(&dependency) <= layer(&folder), "{folder:?} uses {dependency:?}");
+            checked += 1;
+        }
+    }
+    assert!(checked > 50, "only {checked} dependencies were checked");
+}
+
+#[test]
+fn models_know_neither_faults_nor_checkers() {
+    let models = root().join("models").canonicalize().unwrap();
+    let mut used = dependencies();
+    used.retain(|folder, _| folder.starts_with(&models));
+    assert!(used.len() >= 3, "{used:?}");
+    for (folder, dependencies) in used {
+        let is_hidden = |used: &PathBuf| used.ends_with("nemesis") || used.ends_with("checkers");
+        assert!(!dependencies.iter().any(is_hidden), "{folder:?} uses {dependencies:?}");
+    }
 }
 
 #[test]

@@ -92,11 +92,11 @@ fn a_result_and_a_sweep_tell_which_of_two_limits_is_expected_to_be_missed() {
     let objectives = ["'latency'\nat_most = '10s'", "'latency'\nat_most = '1us'"];
     let path =
         write(&folder, "case.toml", scenario(&format!("misses = ['{strict}']"), &objectives));
-    let stored = wrack_compat::stored::result_json(&mut wrack::scenario(&path).runs()[0]);
+    let stored = wrack_store::stored::result_json(&mut wrack::scenario(&path).runs()[0]);
     let mut stored: serde_json::Value = serde_json::from_str(&stored).unwrap();
     // The documented keys alone must say it.
     stored["typed"].take();
-    let run = wrack_compat::stored::read_result(&stored.to_string()).unwrap();
+    let run = wrack_store::stored::read_result(&stored.to_string()).unwrap();
     let expected = run.slos.iter().map(|slo| run.expects_miss(slo));
     assert_eq!((Vec::from_iter(expected), run.as_expected), (vec![false, true], true));
     let swept = run_in(&folder, &["sweep", &path, "--seeds", "0..2", "--out", "all"]);

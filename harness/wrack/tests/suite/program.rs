@@ -120,7 +120,7 @@ pub fn check_data(file: &str, words: &[&str]) -> Ran {
 }
 
 /// The histories of the importers' tests.
-pub const DATA: &str = "harness/importers/tests/data";
+pub const DATA: &str = "harness/data/importers/tests/data";
 
 /// The path of a file in a folder, as an argument.
 pub fn inside(folder: impl AsRef<Path>, name: &str) -> String {

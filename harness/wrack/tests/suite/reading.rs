@@ -8,14 +8,14 @@ mod world;
 use std::collections::BTreeMap;
 use std::process::Command;
 
+use recorders::Recorder;
+use world::{Dice, World};
 use wrack_history::Verdict;
 use wrack_importers::{Layout, Reading, Recorded};
-use wrack_recorded_history::Question;
+use wrack_runner::recorded::Question;
 use wrack_runner::{Own, STATES_MAX};
 
 use crate::program::{Ran, run, wrack};
-use recorders::Recorder;
-use world::{Dice, World};
 
 /// The verdict on a text, or why there is none.
 fn verdict(text: &str, world: &World, layout: &Layout) -> Result<bool, String> {
@@ -25,12 +25,12 @@ fn verdict(text: &str, world: &World, layout: &Layout) -> Result<bool, String> {
         recorded.and_then(|one| one.imported(&reading)).map_err(|why| why.to_string())?;
     let own = &Own::default();
     let guarantees = &Vec::from_iter(
-        world.guarantee.map(|text| wrack_recorded_history::asked(text, own).unwrap()),
+        world.guarantee.map(|text| wrack_runner::recorded::asked(text, own).unwrap()),
     );
     let (model, states_max) = (world.model, STATES_MAX);
     let question =
         Question { model, guarantees, consistency: None, states_max, certify: false, own };
-    let run = wrack_recorded_history::check("f", imported.into(), &question).run;
+    let run = wrack_runner::recorded::check("f", imported.into(), &question).run;
     match run.verdict {
         Verdict::Unknown => Err(run.judgements[0].reason.clone().expect("it has a reason")),
         verdict => Ok(verdict == Verdict::Valid),

@@ -29,7 +29,7 @@ wrack shrink wrack-out/raft/leader-isolated/stale_local_read/0
 wrack replay wrack-out/raft/leader-isolated/stale_local_read/0
 wrack gate crdt --seeds 0..2
 wrack run raft/append-retried --engine turmoil
-wrack check harness/importers/tests/data/lost-update.plume.txt --model rw-register # exits 1
+wrack check harness/data/importers/tests/data/lost-update.plume.txt --model rw-register # exits 1
 wrack check wrack-out/raft/leader-isolated/stale_local_read/0/history.jsonl --model cas-register --follow # exits 1
 wrack gameday run leaders-go-away
 wrack scoreboard outbox

@@ -42,7 +42,7 @@ fn a_failed_run_of_several_seeds_tells_its_first_anomaly_its_report_and_its_comm
         "{told}"
     );
     let result = std::fs::read_to_string(report.with_file_name("result.json")).unwrap();
-    let result = wrack_compat::stored::read_result(&result).unwrap();
+    let result = wrack_store::stored::read_result(&result).unwrap();
     let first_ns = result.anomalies().filter_map(|anomaly| anomaly.at_ns).min();
     let mut first = result.anomalies().filter(|anomaly| anomaly.at_ns == first_ns);
     assert!(

@@ -6,8 +6,8 @@ use std::process::Command;
 
 use serde_json::Value;
 use tempfile::TempDir;
-use wrack_compat::stored;
-use wrack_gate::Baseline;
+use wrack_runs::gate::Baseline;
+use wrack_store::stored;
 
 use crate::play::server::Server;
 use crate::program::{Ran, inside, read_json, root, run_in};

@@ -6,7 +6,7 @@ use wrack_architecture::{Architecture, PartId, WORKLOAD};
 use wrack_history::{SmolStr, Value};
 use wrack_scenario::Scenario;
 use wrack_sim::NodeId;
-use wrack_workloads::{Entry, Planner};
+use wrack_sim::workloads::{Entry, Planner};
 
 use super::views;
 

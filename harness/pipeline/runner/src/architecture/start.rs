@@ -4,10 +4,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use wrack_architecture::Architecture;
-use wrack_driver::{Doubt, Driver, Pending, Simulator, Start, Stopped};
 use wrack_engines::engines::{self, Members};
 use wrack_history::duration::SECOND;
 use wrack_parts::{Deployment, Member, Site};
+use wrack_sim::driver::{Doubt, Driver, Pending, Simulator, Start, Stopped};
 use wrack_sim::{NodeId, World};
 
 use super::view::{View, views};

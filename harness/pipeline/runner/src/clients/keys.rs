@@ -6,8 +6,8 @@ use std::sync::LazyLock;
 use wrack_history::SmolStr;
 use wrack_scenario::{ExplicitOperation, Scenario};
 use wrack_sim::client::Operations;
-use wrack_workloads::generations::WRITES_PER_KEY;
-use wrack_workloads::{Generations, Planner, transactions};
+use wrack_sim::workloads::generations::WRITES_PER_KEY;
+use wrack_sim::workloads::{Generations, Planner, transactions};
 
 use super::surplus_ns;
 use crate::Catalogue;
@@ -61,7 +61,7 @@ pub fn final_reads(request: &RunRequest<'_>, due_ns: u64) -> Operations {
             later_generations(request.scenario).into_iter().map(|one| ("".into(), moved(one))),
         );
     }
-    wrack_workloads::final_reads(function, reads, due_ns)
+    wrack_sim::workloads::final_reads(function, reads, due_ns)
 }
 
 /// The generations of objects that explicit transactions use, beside the first one.

@@ -3,10 +3,10 @@
 use std::cell::RefCell;
 use std::collections::VecDeque;
 
-use wrack_driver::{Doubt, Driver, Pending, Refusal, Stopped};
 use wrack_history::Verdict;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_scenario::Scenario;
+use wrack_sim::driver::{Doubt, Driver, Pending, Refusal, Stopped};
 use wrack_sim::{Recorder, World};
 
 use super::drive;

@@ -1,7 +1,7 @@
+use wrack_guarantees::sequential::{Effect, Model, ModelError, Specification};
 use wrack_history::catalogue::ModelInfo;
 use wrack_history::function::Access;
 use wrack_history::{History, Moment, Operation, Outcome, Value};
-use wrack_sequential::{Effect, Model, ModelError, Specification};
 
 use super::from_effects;
 
@@ -61,7 +61,7 @@ fn the_model_decides_what_a_function_does_and_not_its_name() {
 #[test]
 fn each_function_of_a_workload_is_declared_as_its_model_treats_it() {
     let mut compared = 0;
-    for workload in wrack_workloads::ALL {
+    for workload in wrack_sim::workloads::ALL {
         let settings = wrack_history::catalogue::defaults(workload.info.parameters);
         let initial = (workload.initial)(&settings);
         let specification =

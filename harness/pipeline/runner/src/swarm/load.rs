@@ -13,7 +13,7 @@ use wrack_nemesis::swarm::{PlannedOutage, Theme, stream};
 use wrack_scenario::system::PREPARE;
 use wrack_scenario::{Pace, Scenario, System};
 use wrack_sim::Stream;
-use wrack_workloads::generations::{WRITES_PER_KEY, writes_per_key};
+use wrack_sim::workloads::generations::{WRITES_PER_KEY, writes_per_key};
 
 use super::order::Turn;
 use super::vary::one_of;
@@ -187,7 +187,7 @@ impl LoadDraw<'_> {
         }
         .max(20 * KILO);
         for (function, weight) in &mut workload.mix {
-            let is_read = wrack_sequential::only_observes(function);
+            let is_read = wrack_guarantees::sequential::only_observes(function);
             *weight *= one_of(stream, if is_read { [1, 1, 4] } else { [1, 2, 4] });
         }
     }
@@ -201,8 +201,10 @@ impl LoadDraw<'_> {
             workload.clients = workload.clients.max(MANY_CLIENTS);
         }
         workload.rate_per_kilosecond = per_second * KILO;
-        let reads =
-            workload.mix.iter_mut().filter(|(name, _)| wrack_sequential::only_observes(name));
+        let reads = workload
+            .mix
+            .iter_mut()
+            .filter(|(name, _)| wrack_guarantees::sequential::only_observes(name));
         reads.for_each(|(_, weight)| *weight *= 4);
     }
 

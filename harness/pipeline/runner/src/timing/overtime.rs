@@ -3,9 +3,9 @@
 //! Most runs need no such wait, and it would do harm: it takes time, and lets data with a time to live expire.
 
 use wrack_checkers::profile::End;
-use wrack_driver::Doubt;
 use wrack_history::duration::SECOND;
 use wrack_history::{Judgement, Settings, SmolStr, Verdict};
+use wrack_sim::driver::Doubt;
 
 use super::bounds::{CLEAN_UPS, clean_up_ns, is_about_time, is_stated, recovery_ns};
 use super::{backoff_ns, client_timeout_ns, final_reads_ns, most_patient, repair_ns, timers};

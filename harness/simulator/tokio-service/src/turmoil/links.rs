@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use ::turmoil::{Protocol, Segment, SentRef, Sim};
-use wrack_driver::{Connections, Doubt};
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::sort::OrderBy;
 use wrack_history::trace::EventContent;
 use wrack_history::{SmolStr, TraceKind};
 use wrack_sim::NodeId;
 use wrack_sim::chance::Noise;
+use wrack_sim::driver::{Connections, Doubt};
 use wrack_sim::network::{FaultHandle, LinkAction, LinkRule, Network, RuleId};
 
 use crate::engine::TICK_NS;

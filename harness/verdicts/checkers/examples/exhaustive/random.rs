@@ -10,8 +10,8 @@
 pub mod oracles;
 
 use wrack_checkers::{Evidence, KeyVerdict, verdicts};
+use wrack_guarantees::sequential::Specification;
 use wrack_history::{History, Moment, Operation, Outcome, Value, Verdict};
-use wrack_sequential::Specification;
 
 use super::objects::{Asked, Draw, Object, Style};
 

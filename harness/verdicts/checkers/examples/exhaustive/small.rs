@@ -1,8 +1,8 @@
 //! Small histories of a register with cas.
 
 use wrack_checkers::{Evidence, verdicts};
+use wrack_guarantees::sequential::Specification;
 use wrack_history::{History, Moment, Operation, Outcome, Value, Verdict};
-use wrack_sequential::Specification;
 
 use super::random::every_order;
 

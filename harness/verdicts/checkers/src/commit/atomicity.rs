@@ -17,12 +17,12 @@
 
 use std::collections::BTreeMap;
 
+use wrack_guarantees::sequential::may_change;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::duration::seconds;
 use wrack_history::{
     Anomaly, Conflict, Exhibit, Fact, Judgement, NodeIndex, Operation, Settings, Value,
 };
-use wrack_sequential::may_change;
 
 use crate::commit::promised::{Transaction, transactions};
 use crate::explanation::PROOF;

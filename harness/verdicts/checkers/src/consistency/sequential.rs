@@ -25,9 +25,10 @@
 mod search;
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use search::{Answer, Stuck};
+use wrack_guarantees::sequential::is_ok_observation;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, Verdict};
-use wrack_sequential::is_ok_observation;
 
 use crate::consistency::causal::graph::{Graph, Unit};
 use crate::consistency::causal::{self, Pattern};
@@ -37,7 +38,6 @@ use crate::support::anomaly::{anomaly_among, conflict_among};
 use crate::support::unique::Unique;
 use crate::support::words::{count, list, sentence};
 use crate::{Evidence, Guarantee, Judge};
-use search::{Answer, Stuck};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {

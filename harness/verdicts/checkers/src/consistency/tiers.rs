@@ -9,10 +9,10 @@
 
 use std::borrow::Cow;
 
+use wrack_guarantees::sequential::only_observes;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, defaults};
 use wrack_history::duration::{self, SECOND};
 use wrack_history::{History, Judgement, Operation, Setting, Settings};
-use wrack_sequential::only_observes;
 
 use crate::consistency::{linearizability, staleness};
 use crate::explanation::extend_headline;

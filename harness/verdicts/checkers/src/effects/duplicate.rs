@@ -12,10 +12,10 @@
 //! ```
 //! [`crate::effects::missing`] is the other half of exactly-once.
 
+use wrack_guarantees::sequential::may_change;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings};
-use wrack_sequential::may_change;
 
 use super::reporters;
 use crate::explanation::PROOF;

@@ -42,9 +42,9 @@ mod recovery;
 use std::collections::BTreeMap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_guarantees::sequential::is_acknowledged_change;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, SmolStr, Value};
-use wrack_sequential::is_acknowledged_change;
 
 use crate::effects::lost_update::Sum;
 use crate::explanation::PROOF;
@@ -308,7 +308,7 @@ fn lost_elements<'a>(operations: &[&'a Operation], read: &'a Operation) -> Optio
     found.sort_unstable();
     let mut removes = FxHashMap::<&Value, Vec<&Operation>>::default();
     for &remove in operations {
-        if wrack_sequential::is_removal(remove)
+        if wrack_guarantees::sequential::is_removal(remove)
             && remove.outcome != Outcome::Fail
             && !read.precedes(remove)
         {

@@ -20,9 +20,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_guarantees::sequential::counter::is_increment;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, SmolStr, Value};
-use wrack_sequential::counter::is_increment;
 
 use crate::explanation::PROOF;
 use crate::extent::census;

@@ -12,12 +12,12 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_guarantees::sequential::is_acknowledged_change;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::fact::Reported;
 use wrack_history::{
     Anomaly, Conflict, Exhibit, FactRecord, Judgement, Operation, Settings, SmolStr, Value,
 };
-use wrack_sequential::is_acknowledged_change;
 
 use super::reporters;
 use crate::phrase::request;

@@ -16,9 +16,9 @@
 //! Source: Jepsen's `counter` checker, here also for negative adds. Settled reads judge counters
 //! like `g-counter` and `pn-counter` of Maelstrom.
 
+use wrack_guarantees::sequential::counter::adds;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings};
-use wrack_sequential::counter::adds;
 
 use crate::explanation::wrong_counter;
 use crate::support::anomaly::anomaly_of;

@@ -282,7 +282,7 @@ impl<'a> Set<'a> {
                 Some(element) => element.known = earlier(element.known, known),
             }
         }
-        for remove in happened().filter(|one| wrack_sequential::is_removal(one)) {
+        for remove in happened().filter(|one| wrack_guarantees::sequential::is_removal(one)) {
             if let Some(number) = numbers.get(&remove.argument) {
                 elements[*number as usize].removed = true;
             }

@@ -24,10 +24,10 @@ mod in_flight;
 use std::cell::LazyCell;
 
 use rustc_hash::FxHashSet;
+use wrack_guarantees::sequential::is_removal;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::event::EventKind;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings, Value, Verdict, duration};
-use wrack_sequential::is_removal;
 
 use self::in_flight::{InFlight, first_applied};
 use crate::explanation::PROOF;

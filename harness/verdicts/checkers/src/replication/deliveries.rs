@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
+use wrack_guarantees::sequential::set::Elements;
 use wrack_history::fact::UpdateName;
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
-use wrack_sequential::set::Elements;
 
 /// A set of updates of one object, by their numbers.
 pub(crate) type Updates = Elements;

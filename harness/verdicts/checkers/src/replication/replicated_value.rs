@@ -28,9 +28,9 @@
 //! commutative replicated data types", 2011.
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_guarantees::sequential::{is_acknowledged_change, is_removal};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings, Value};
-use wrack_sequential::{is_acknowledged_change, is_removal};
 
 use crate::explanation::PROOF;
 use crate::phrase::{binding, request};

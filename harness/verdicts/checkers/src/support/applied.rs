@@ -5,9 +5,9 @@
 
 use rustc_hash::FxHashMap;
 use smallvec::SmallVec;
+use wrack_guarantees::sequential::counter::is_increment;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Outcome, Value};
-use wrack_sequential::counter::is_increment;
 
 use super::effects::Effect;
 use super::register::left;

@@ -29,7 +29,7 @@ pub(crate) fn undone<'a>(operations: &[&'a Operation], read: &Operation) -> Vec<
         let is_over = |add: &&Operation| add.precedes(delete) || read.precedes(add);
         is_delete(delete)
             && delete.is_ok()
-            && !wrack_sequential::is_declined_delete(delete)
+            && !wrack_guarantees::sequential::is_declined_delete(delete)
             && delete.precedes(read)
             && found.contains(&delete.argument)
             && adds.get(&delete.argument).is_some_and(|adds| adds.iter().all(is_over))

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_guarantees::sequential::may_change;
 use wrack_history::{Moment, Operation, SmolStr};
-use wrack_sequential::may_change;
 
 use crate::Evidence;
 

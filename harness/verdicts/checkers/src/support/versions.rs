@@ -8,8 +8,8 @@
 //! position, and the write itself counts with the earlier one. So no such read becomes an anomaly.
 
 use rustc_hash::FxHashMap;
+use wrack_guarantees::sequential::is_acknowledged_change;
 use wrack_history::{Operation, SmolStr, Value};
-use wrack_sequential::is_acknowledged_change;
 
 use crate::Evidence;
 use crate::support::changes::{Kind, SIBLINGS};

@@ -4,11 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_guarantees::sequential::{is_refused, may_change};
 use wrack_history::check::{Assumption, Check};
 use wrack_history::{Operation, Outcome, Value, Verdict, shell};
 use wrack_plain_text::summary;
-use wrack_recorded_history::doubt;
-use wrack_sequential::{is_refused, may_change};
+use wrack_runner::recorded::doubt;
 
 use super::document::plain;
 use crate::cli::{self, FailedCas};

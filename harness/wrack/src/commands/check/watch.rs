@@ -12,7 +12,7 @@ use wrack_history::check::Check;
 use wrack_history::history::Counts;
 use wrack_history::{Judgement, Run, Verdict, duration};
 use wrack_importers::Imported;
-use wrack_recorded_history::Progress;
+use wrack_runner::recorded::Progress;
 
 use super::outcome::Outcome;
 use crate::cli;

@@ -3,9 +3,9 @@
 use std::ffi::OsString;
 use std::path::Path;
 
-use wrack_gate::Baseline;
 use wrack_history::gate::{Class, Finding, Gate, Level};
 use wrack_history::shell;
+use wrack_runs::gate::Baseline;
 
 use crate::cli;
 use crate::exit::Failure;

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use wrack_gate::{Context, Gap, Observed, Observer};
 use wrack_history::{Run, ScenarioKind};
 use wrack_runner::{Case, Catalogue, Purpose};
+use wrack_runs::gate::{Context, Gap, Observed, Observer};
 use wrack_runs::pipeline::{self, Executed, PlannedGroup};
 use wrack_runs::tally::{RunRecord, Unexpected};
 use wrack_scenario::SEARCH;

@@ -11,8 +11,8 @@ use cpu_time::ThreadTime;
 use wrack_history::{Catalogue as Names, Run, Seed, SmolStr};
 use wrack_reports::Unaided;
 use wrack_runner::{Case, Catalogue, Purpose, Reached};
+use wrack_runs::search::guide::Guide;
 use wrack_scenario::{Expectation, SEARCH, Scenario, design_of};
-use wrack_search::guide::Guide;
 
 use crate::cli;
 use crate::commands::files;

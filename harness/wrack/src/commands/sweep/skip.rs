@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use wrack_gate::{Baseline, Problem};
 use wrack_history::{Catalogue, SmolStr, shell};
 use wrack_runner::Case;
+use wrack_runs::gate::{Baseline, Problem};
 use wrack_runs::tally::{KnownFinding, KnownFindings};
 
 use crate::commands::gate::names;

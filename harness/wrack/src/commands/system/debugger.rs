@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, TcpListener};
 
+use wrack_cluster::launcher::supervised::debugger::{Attachment, Attempt};
 use wrack_history::duration::seconds;
 use wrack_history::{Fact, NodeIndex, Run, SmolStr};
 use wrack_runner::Case;
-use wrack_system_launcher::supervised::debugger::{Attachment, Attempt};
 
 use super::started;
 use crate::cli;

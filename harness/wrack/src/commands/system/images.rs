@@ -12,7 +12,7 @@ pub fn fetch(system: &mut System) -> Result<(), Failure> {
     use std::collections::BTreeMap;
     use std::io::{self, ErrorKind};
 
-    use wrack_images::Images;
+    use wrack_cluster::images::Images;
     use wrack_scenario::system::ImageSource;
 
     use crate::exit::Exit;

@@ -53,7 +53,7 @@ pub(super) fn listen() {
                 });
             }
             #[cfg(feature = "systems")]
-            wrack_system_launcher::healing::heal_all();
+            wrack_cluster::launcher::healing::heal_all();
             thread::sleep(GRACE);
             exit_now(Exit::Interrupted, "interrupted before all results were written");
         });

@@ -60,7 +60,7 @@ impl Recorder {
 fn inputs(system: &System, here: &Path) -> BTreeMap<PathBuf, Option<SystemTime>> {
     #[cfg(feature = "systems")]
     if system.is_supervised {
-        return wrack_system_launcher::supervised::take_inputs(system);
+        return wrack_cluster::launcher::supervised::take_inputs(system);
     }
     let paths = sources::entry_points(system, here).into_iter();
     paths.map(|path| (path.clone(), modified(&path))).collect()

@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use wrack_gate::{Context, Known, Observer, decide};
 use wrack_history::gameday::Standing;
 use wrack_history::gate::Level;
 use wrack_runner::{Case, Catalogue};
+use wrack_runs::gate::{Context, Known, Observer, decide};
 use wrack_runs::pipeline::{Plan, PlannedGroup};
 use wrack_runs::tally::RunRecord;
 use wrack_runs::tally::comparison::GridPoint;

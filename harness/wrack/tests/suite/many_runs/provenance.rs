@@ -51,7 +51,7 @@ impl Project {
 
     /// A service in virtual time. Its script imports the store, and appends to a log beside itself.
     fn of_store() -> Self {
-        let store = fs::read_to_string(root().join("harness/benchmarks/virtual/store.py")).unwrap();
+        let store = fs::read_to_string(root().join("tools/benchmarks/virtual/store.py")).unwrap();
         let main = "import sys\nprint(file=open(sys.argv.pop(), 'a'), flush=True)\nimport store\n";
         let project = Self::with(&[("kv.toml", STORE), ("main.py", main), ("store.py", &store)]);
         let workload = "[workload]\nname = 'register'\nclients = 2\nkeys = 2\nrate = '30/s'\n";

@@ -110,7 +110,7 @@ mod programs {
         if lacks(&[Need::Namespaces, Need::Etcd]) {
             return;
         }
-        let script = root().join("harness/benchmarks/virtual/etcd-vs-raft/compare.py");
+        let script = root().join("tools/benchmarks/virtual/etcd-vs-raft/compare.py");
         let folder = tempfile::tempdir().unwrap();
         let mut command = Command::new("python3");
         command.arg(script).arg(wrack().get_program()).arg(folder.path()).args(["1", "--json"]);

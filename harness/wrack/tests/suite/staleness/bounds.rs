@@ -104,8 +104,8 @@ fn the_terminal_and_the_report_show_the_smallest_bound() {
     let report = ran.out.split_whitespace().find(|word| word.ends_with("report.html")).unwrap();
     assert!(std::fs::read_to_string(report).unwrap().contains("</svg>bound 12s"));
     let stored = |name| std::fs::read_to_string(report.replace("report.html", name)).unwrap();
-    let result = wrack_compat::stored::read_result(&stored("result.json")).unwrap();
-    let picture = wrack_compat::stored::read_picture(&stored("picture.json")).unwrap();
+    let result = wrack_store::stored::read_result(&stored("result.json")).unwrap();
+    let picture = wrack_store::stored::read_picture(&stored("picture.json")).unwrap();
     let plotted = picture.series.iter().find(|one| one.name == series::STALENESS_OF_CONSUMER);
     let (at_ns, peak) = plotted.unwrap().points.iter().copied().max_by_key(|(_, ns)| *ns).unwrap();
     assert_eq!(peak as u64, judged(&result, "STALE").margin.unwrap().observed);

@@ -49,7 +49,7 @@ struct Kind<'a> {
 fn check(kind: &Kind<'_>) {
     let folder = tempfile::tempdir().unwrap();
     let read = |path| fs::read_to_string(root().join(path)).unwrap();
-    let store = read("harness/benchmarks/virtual/store.py")
+    let store = read("tools/benchmarks/virtual/store.py")
         .replace("if words[2:]", "if False")
         .replace("        with lock:", "        print(self.path, flush=True)\n        with lock:");
     let node = read("harness/wrack/tests/maelstrom/node.py")

@@ -37,7 +37,7 @@ use super::{block, commands, missing, program, run};
 use crate::program::{Ran, root};
 use crate::readme;
 
-/// One member whose command is the argument, with the requests of the stores in `harness/benchmarks/virtual`.
+/// One member whose command is the argument, with the requests of the stores in `tools/benchmarks/virtual`.
 fn store(command: &str) -> String {
     let client = "url = \"http://{address}:8080\"\nread = { request = \"GET /{key}\" }\nwrite = { request = \"PUT /{key}/{value}\" }";
     format!(
@@ -46,7 +46,7 @@ fn store(command: &str) -> String {
 }
 
 fn store_in_python() -> String {
-    fs::read_to_string(root().join("harness/benchmarks/virtual/store.py")).unwrap()
+    fs::read_to_string(root().join("tools/benchmarks/virtual/store.py")).unwrap()
 }
 
 /// A folder with `system.toml`, a `store.py`, and `faults.toml` with these faults.

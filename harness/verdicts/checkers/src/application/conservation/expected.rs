@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_guarantees::sequential::bank::as_pairs;
+use wrack_guarantees::sequential::is_refused;
 use wrack_history::{Operation, Outcome, Settings, Value};
-use wrack_sequential::bank::as_pairs;
-use wrack_sequential::is_refused;
 
 use crate::explanation::wrong_total;
 use crate::support::words::list;

@@ -10,9 +10,9 @@
 //! Finding the selections is the subset sum problem, with one sum per account. Transfers are decided account by
 //! account: as soon as all transfers of an account are decided, its sum must be exact.
 
+use wrack_guarantees::sequential::Model;
+use wrack_guarantees::sequential::bank::{Bank, Step};
 use wrack_history::sort::OrderBy;
-use wrack_sequential::Model;
-use wrack_sequential::bank::{Bank, Step};
 
 use super::call::Call;
 

@@ -5,9 +5,9 @@
 //! balance that is lower than the initial one. The general search decides all other cases, after
 //! [`balances`] has narrowed the intervals of transfers.
 
+use wrack_guarantees::sequential::bank::{Bank, Step};
+use wrack_guarantees::sequential::{Model, ModelError, Specification};
 use wrack_history::Operation;
-use wrack_sequential::bank::{Bank, Step};
-use wrack_sequential::{Model, ModelError, Specification};
 
 use super::balances;
 use super::call::{Answer, Call, Core, Decision, Task, calls};

@@ -1,7 +1,7 @@
 //! One key of a history in compact form.
 
+use wrack_guarantees::sequential::{Effect, Model, ModelError, Specification};
 use wrack_history::{Operation, Outcome};
-use wrack_sequential::{Effect, Model, ModelError, Specification};
 
 /// The operations of one key, their model, and the bound of a search in configurations.
 #[derive(Clone, Copy)]

@@ -13,8 +13,8 @@
 //!
 //! Otherwise the general search decides: finding the adds of a sum is the subset sum problem.
 
-use wrack_sequential::counter::{Counter, Step};
-use wrack_sequential::{Model, ModelError};
+use wrack_guarantees::sequential::counter::{Counter, Step};
+use wrack_guarantees::sequential::{Model, ModelError};
 
 use super::call::{Answer, Call, Decision, Task};
 use super::search::by_search;

@@ -3,9 +3,9 @@
 //! This file contains the search for a linearization in its simplest form: see [`Walk::extend`].
 
 use rustc_hash::FxHashSet;
+use wrack_guarantees::sequential::{AnyModel, Model, Specification};
 use wrack_history::Operation;
 use wrack_history::verdict::{Counterexample, Step};
-use wrack_sequential::{AnyModel, Model, Specification};
 
 use super::call::{Call, calls};
 use crate::support::words::{Moments, sentence, short};

@@ -7,7 +7,7 @@
 //! at once and keeps more configurations. It skips some by that, and then it cannot prove that
 //! there is no order.
 
-use wrack_sequential::{Effect, Model};
+use wrack_guarantees::sequential::{Effect, Model};
 
 use super::call::Event;
 use super::configuration::{Configuration, Frontier};

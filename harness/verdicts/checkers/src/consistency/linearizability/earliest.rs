@@ -4,8 +4,8 @@
 //! neither has a longer one, so bisection finds the first such event. Every second step tries the
 //! event just before the known contradiction, which is usually the first one already.
 
+use wrack_guarantees::sequential::Specification;
 use wrack_history::{Operation, Outcome};
-use wrack_sequential::Specification;
 
 use super::call::{Answer, Core};
 use super::decide;
@@ -68,8 +68,8 @@ fn end_of(operations: &[&Operation], core: &Core, last: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
+    use wrack_guarantees::sequential::Specification;
     use wrack_history::Operation;
-    use wrack_sequential::Specification;
 
     use super::super::GUARANTEE;
     use super::{contradiction, earliest, prefix};

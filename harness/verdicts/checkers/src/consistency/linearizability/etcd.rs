@@ -1,7 +1,7 @@
 //! etcd: a watch that contradicts itself or a result needs no search.
 
-use wrack_sequential::ModelError;
-use wrack_sequential::etcd::broken_watch;
+use wrack_guarantees::sequential::ModelError;
+use wrack_guarantees::sequential::etcd::broken_watch;
 
 use super::call::{Answer, Decision, Task};
 use super::search_alone;

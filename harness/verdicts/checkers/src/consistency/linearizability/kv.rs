@@ -40,16 +40,16 @@
 //!
 //! Source: the key-value stores that Porcupine checks; the reduction is ours.
 
+use pieces::{Kind, Pieces};
+use texts::Texts;
+use wrack_guarantees::sequential::cas_register::{self, CasRegister};
+use wrack_guarantees::sequential::kv::{KeyValue, Step};
+use wrack_guarantees::sequential::{Model, ModelError, Values};
 use wrack_history::Value;
-use wrack_sequential::cas_register::{self, CasRegister};
-use wrack_sequential::kv::{KeyValue, Step};
-use wrack_sequential::{Model, ModelError, Values};
 
 use super::call::{Call, Decision, Task};
 use super::register;
 use super::search::by_search;
-use pieces::{Kind, Pieces};
-use texts::Texts;
 
 pub(super) mod pieces;
 mod texts;

@@ -21,8 +21,8 @@
 
 use std::collections::BTreeMap;
 
-use wrack_sequential::ModelError;
-use wrack_sequential::lock::{Action, Lock, POSSIBLE_MAX, Possible, Step};
+use wrack_guarantees::sequential::ModelError;
+use wrack_guarantees::sequential::lock::{Action, Lock, POSSIBLE_MAX, Possible, Step};
 
 use super::call::{Answer, Call, Decision, Event, Task, events};
 use super::search::{Hints, SEARCH, search};

@@ -16,10 +16,10 @@
 //! Source: the version orders that Elle takes from the longest read of an append list (Kingsbury
 //! and Alvaro 2020); the rest is ours.
 
+use wrack_guarantees::sequential::ModelError;
+use wrack_guarantees::sequential::list::List;
+use wrack_guarantees::sequential::log::{Found, Log, Step};
 use wrack_history::sort::OrderBy;
-use wrack_sequential::ModelError;
-use wrack_sequential::list::List;
-use wrack_sequential::log::{Found, Log, Step};
 
 use super::call::{Answer, Call, Decision, Task};
 use super::search::by_search;

@@ -106,19 +106,19 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use wrack_history::catalogue::GuaranteeInfo;
-use wrack_history::sort::OrderBy;
-use wrack_history::{Judgement, Operation, Settings, SmolStr, Verdict};
-use wrack_sequential::priority_queue::PriorityQueue;
-use wrack_sequential::queue::Queue;
-use wrack_sequential::stack::Stack;
-use wrack_sequential::{Model, ModelError, Specification, is_ok_observation};
-
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 use call::{Answer, Decision, Task, calls};
 use recorded::Recorded;
 use search::by_search;
 pub use witness::{Witness, witnesses};
+use wrack_guarantees::sequential::priority_queue::PriorityQueue;
+use wrack_guarantees::sequential::queue::Queue;
+use wrack_guarantees::sequential::stack::Stack;
+use wrack_guarantees::sequential::{Model, ModelError, Specification, is_ok_observation};
+use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::sort::OrderBy;
+use wrack_history::{Judgement, Operation, Settings, SmolStr, Verdict};
+
+use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 
 pub const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {

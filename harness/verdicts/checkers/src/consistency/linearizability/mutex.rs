@@ -3,8 +3,8 @@
 //! The kind of each place in a legal order is known: an acquire where the mutex is free, a release
 //! where it is held. That is a [succession](super::succession) of two classes, without an end.
 
-use wrack_sequential::mutex::{Mutex, Step};
-use wrack_sequential::{Model, ModelError};
+use wrack_guarantees::sequential::mutex::{Mutex, Step};
+use wrack_guarantees::sequential::{Model, ModelError};
 
 use super::call::{Answer, Core, Decision, Task};
 use super::succession::{Part, Succession, follow};

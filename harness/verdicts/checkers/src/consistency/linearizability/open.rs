@@ -1,7 +1,7 @@
 //! The calls that are open at an event.
 
 use rustc_hash::FxHashMap;
-use wrack_sequential::Effect;
+use wrack_guarantees::sequential::Effect;
 
 use super::call::Call;
 use super::configuration::{Bits, Kinds};

@@ -1,7 +1,7 @@
 //! Checks a given order of the changes, and inserts reads and refused cas into it.
 
 use rustc_hash::FxHashMap;
-use wrack_sequential::cas_register::Step;
+use wrack_guarantees::sequential::cas_register::Step;
 
 use super::call::{Call, Event, events};
 

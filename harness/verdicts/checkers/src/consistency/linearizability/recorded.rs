@@ -5,12 +5,12 @@
 //! against the model and the intervals, and if it is not legal, the other procedures decide.
 
 use rustc_hash::FxHashMap;
+use wrack_guarantees::sequential::bank::Bank;
+use wrack_guarantees::sequential::cas_register::CasRegister;
+use wrack_guarantees::sequential::counter::Counter;
+use wrack_guarantees::sequential::stock::Stock;
+use wrack_guarantees::sequential::{Effect, Model};
 use wrack_history::{Fact, FactRecord};
-use wrack_sequential::bank::Bank;
-use wrack_sequential::cas_register::CasRegister;
-use wrack_sequential::counter::Counter;
-use wrack_sequential::stock::Stock;
-use wrack_sequential::{Effect, Model};
 
 use super::call::{Call, Event, Task, events};
 
@@ -92,8 +92,8 @@ fn follow<M: Model>(
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
+    use wrack_guarantees::sequential::Specification;
     use wrack_history::Operation;
-    use wrack_sequential::Specification;
 
     use super::{Recorded, Task};
     use crate::exhaustive::objects;

@@ -51,10 +51,10 @@
 //! Source: Gibbons and Korach, "Testing shared memories", 1997 (values written once, zones); Golab,
 //! Li and Shah 2011. Blocks linked by cas and the sum order are ours.
 
+use wrack_guarantees::sequential::cas_register::{CasRegister, Step};
+use wrack_guarantees::sequential::register::Register as PlainRegister;
+use wrack_guarantees::sequential::{ModelError, Specification};
 use wrack_history::Operation;
-use wrack_sequential::cas_register::{CasRegister, Step};
-use wrack_sequential::register::Register as PlainRegister;
-use wrack_sequential::{ModelError, Specification};
 
 use super::call::{Answer, Call, Core, Decision, Task, calls};
 use super::plan::follows_plan;
@@ -70,7 +70,7 @@ use super::{
     walk::End,
 };
 
-const INITIAL: usize = wrack_sequential::INITIAL as usize;
+const INITIAL: usize = wrack_guarantees::sequential::INITIAL as usize;
 
 pub(super) fn decide(mut task: Task<'_>) -> Result<Decision, ModelError> {
     if is_evident(task.operations, task.specification.initial) {

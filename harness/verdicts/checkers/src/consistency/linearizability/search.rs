@@ -13,7 +13,7 @@
 //!    configuration reaches the end, there is none.
 //! 4. In breadth, with the rest of the budget.
 
-use wrack_sequential::Model;
+use wrack_guarantees::sequential::Model;
 
 use super::call::{Answer, Call, Core, Decision, Event, events};
 use super::depth::InDepth;

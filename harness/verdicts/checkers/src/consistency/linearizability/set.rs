@@ -31,15 +31,14 @@
 mod elements;
 mod part;
 
+pub(super) use part::{Cut, expects, leaves, without_elements};
+use wrack_guarantees::sequential::g_set::GrowingSet;
+use wrack_guarantees::sequential::set::{Elements, Set, Step};
+use wrack_guarantees::sequential::{Model, ModelError};
 use wrack_history::sort::OrderBy;
-use wrack_sequential::g_set::GrowingSet;
-use wrack_sequential::set::{Elements, Set, Step};
-use wrack_sequential::{Model, ModelError};
 
 use super::call::{Answer, Call, Decision, Task};
 use super::search::by_search;
-
-pub(super) use part::{Cut, expects, leaves, without_elements};
 
 pub(super) fn decide(task: Task<'_>) -> Result<Decision, ModelError> {
     let (model, calls) = task.compile::<Set>()?;

@@ -24,14 +24,14 @@ mod register;
 
 use std::collections::BTreeSet;
 
+pub(super) use objects::in_doubt;
+use register::{VisibleChanges, as_write};
+use wrack_guarantees::sequential::Specification;
 use wrack_history::{Operation, Outcome, Value};
-use wrack_sequential::Specification;
 
 use super::call::{Answer, Core};
 use super::{bank, containers, decide, set};
 use crate::support::register::{is_refused, left};
-pub(super) use objects::in_doubt;
-use register::{VisibleChanges, as_write};
 
 /// Configurations for one decision: a constant, and an amount per operation.
 pub(super) const STATES_MAX: (u64, u64) = (100_000, 10);

@@ -3,8 +3,8 @@
 //! [`super::visibility`] contains the proof. This test rejects most histories that are not
 //! linearizable without a search: stale reads, lost writes, values that no operation wrote.
 
-use wrack_sequential::INITIAL;
-use wrack_sequential::cas_register::Step;
+use wrack_guarantees::sequential::INITIAL;
+use wrack_guarantees::sequential::cas_register::Step;
 
 use super::call::{Call, Core};
 use super::visibility::Since;

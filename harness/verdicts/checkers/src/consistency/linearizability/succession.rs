@@ -175,7 +175,7 @@ impl<P: Fn(u64) -> Option<u32>> Walk<'_, P> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_sequential::Effect;
+    use wrack_guarantees::sequential::Effect;
 
     use super::{Contradiction, Part, Succession, follow};
     use crate::consistency::linearizability::call::Call;

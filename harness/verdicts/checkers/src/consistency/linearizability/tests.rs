@@ -5,9 +5,9 @@ mod objects;
 mod register;
 
 use proptest::prelude::*;
+use wrack_guarantees::sequential::{Model, Specification};
 use wrack_history::{Operation, Value, Verdict};
-use wrack_sequential::{Model, Specification};
-use wrack_workloads::generated::{Kind, Shape, generate};
+use wrack_sim::workloads::generated::{Kind, Shape, generate};
 
 use super::call::Answer;
 use super::search::{Hints, Stage};
@@ -418,7 +418,7 @@ proptest! {
             *answer = !*answer;
         }
         let all: Vec<&Operation> = operations.iter().collect();
-        let mut model = wrack_sequential::set::Set::default();
+        let mut model = wrack_guarantees::sequential::set::Set::default();
         let calls = super::call::calls(&mut model, &all).unwrap();
         let expected = super::search::search(&model, &calls, &Hints::NONE, 1_000_000);
         let (answer, _) = decide(Specification::of("set"), &all, 1_000_000).unwrap();

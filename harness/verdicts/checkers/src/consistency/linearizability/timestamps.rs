@@ -5,8 +5,8 @@
 //! that was complete by then.
 
 use rustc_hash::FxHashMap;
-use wrack_sequential::ModelError;
-use wrack_sequential::timestamps::Timestamps;
+use wrack_guarantees::sequential::ModelError;
+use wrack_guarantees::sequential::timestamps::Timestamps;
 
 use super::call::{Answer, Decision, Event, Task, events};
 

@@ -14,8 +14,8 @@
 //!
 //! Source: Gibbons and Korach, "Testing shared memories", 1997: forward and backward zones.
 
+use wrack_guarantees::sequential::{INITIAL, Values};
 use wrack_history::{Operation, Outcome, Value};
-use wrack_sequential::{INITIAL, Values};
 
 /// Whether zones alone prove that the operations of a key, in order of invocation, are
 /// linearizable. `false` means that the result is open.

@@ -4,8 +4,8 @@
 //! unknown result may have received any identifier.
 
 use rustc_hash::FxHashMap;
-use wrack_sequential::ModelError;
-use wrack_sequential::unique_ids::UniqueIds;
+use wrack_guarantees::sequential::ModelError;
+use wrack_guarantees::sequential::unique_ids::UniqueIds;
 
 use super::call::{Answer, Decision, Task};
 

@@ -19,10 +19,10 @@ use std::collections::{BTreeSet, BinaryHeap};
 use std::ops::Range;
 
 use rustc_hash::FxHashMap;
+use wrack_guarantees::sequential::contents::Step;
+use wrack_guarantees::sequential::unordered_queue::UnorderedQueue;
+use wrack_guarantees::sequential::{Model, ModelError};
 use wrack_history::sort::OrderBy;
-use wrack_sequential::contents::Step;
-use wrack_sequential::unordered_queue::UnorderedQueue;
-use wrack_sequential::{Model, ModelError};
 
 use super::call::{Answer, Call, Core, Decision, Event, Task, events};
 use super::search::by_search;

@@ -4,8 +4,8 @@
 //! is a violation. Its result is then ignored, and the search repeats.
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_guarantees::sequential::Specification;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Value, Verdict};
-use wrack_sequential::Specification;
 
 use super::call::{Answer, Core};
 use super::shrink::{in_doubt, prefix};

@@ -47,7 +47,7 @@
 
 use rustc_hash::FxHashSet;
 use smallvec::SmallVec;
-use wrack_sequential::{Effect, Model};
+use wrack_guarantees::sequential::{Effect, Model};
 
 use super::call::{Call, Event};
 use super::configuration::{Bits, Configuration, Frontier, Kinds};

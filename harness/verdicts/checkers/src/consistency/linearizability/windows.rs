@@ -17,8 +17,8 @@
 //! are legal by themselves. All calls that have completed by then are among them, and some of the
 //! others, like indeterminate ones.
 
-use wrack_sequential::cas_register::{CasRegister, Step};
-use wrack_sequential::{Effect, Model};
+use wrack_guarantees::sequential::cas_register::{CasRegister, Step};
+use wrack_guarantees::sequential::{Effect, Model};
 
 use super::call::{Answer, Call};
 use super::register::{Holds, Register};

@@ -8,19 +8,19 @@ mod erased;
 mod heuristic;
 mod walk;
 
+use erased::ErasedModel;
+use heuristic::{Heuristic, Lookahead};
+use walk::witness;
+use wrack_guarantees::sequential::cas_register::CasRegister;
+use wrack_guarantees::sequential::priority_queue::PriorityQueue;
+use wrack_guarantees::sequential::queue::Queue;
+use wrack_guarantees::sequential::stack::Stack;
+use wrack_guarantees::sequential::{Model, ModelError, Specification, Visitor};
 use wrack_history::{Operation, SmolStr};
-use wrack_sequential::cas_register::CasRegister;
-use wrack_sequential::priority_queue::PriorityQueue;
-use wrack_sequential::queue::Queue;
-use wrack_sequential::stack::Stack;
-use wrack_sequential::{Model, ModelError, Specification, Visitor};
 
 use super::call::{Task, calls};
 use super::{containers, keys, unordered_queue};
 use crate::Evidence;
-use erased::ErasedModel;
-use heuristic::{Heuristic, Lookahead};
-use walk::witness;
 
 /// An order of one key's operations, or the reason why none was found.
 pub type Witness = Result<Vec<u64>, String>;

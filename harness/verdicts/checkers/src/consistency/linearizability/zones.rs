@@ -1,7 +1,7 @@
 //! Blocks and zones of a register with unique values. [`super::register`] contains the proof.
 
+use wrack_guarantees::sequential::cas_register::Step;
 use wrack_history::sort::OrderBy;
-use wrack_sequential::cas_register::Step;
 
 use super::call::Call;
 
@@ -12,7 +12,7 @@ pub(super) enum Zones {
     Contradiction(Vec<u32>),
 }
 
-const INITIAL: usize = wrack_sequential::INITIAL as usize;
+const INITIAL: usize = wrack_guarantees::sequential::INITIAL as usize;
 const NONE: u32 = u32::MAX;
 
 /// A change and the reads of its value.

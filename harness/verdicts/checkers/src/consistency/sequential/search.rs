@@ -6,8 +6,8 @@
 //! read. The search remembers configurations that led to no order.
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_guarantees::sequential::{AnyModel, Effect, Model, ModelError, Specification};
 use wrack_history::{Operation, Outcome};
-use wrack_sequential::{AnyModel, Effect, Model, ModelError, Specification};
 
 use crate::Evidence;
 use crate::support::unique::{Source, Unique};

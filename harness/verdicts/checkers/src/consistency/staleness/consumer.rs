@@ -5,9 +5,9 @@
 //! lacks a change from its acknowledgement until its effect.
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_guarantees::sequential::is_acknowledged_change;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, NodeIndex, Operation, duration};
-use wrack_sequential::is_acknowledged_change;
 
 use super::measure::{Measure, VISIBILITY};
 use crate::Evidence;

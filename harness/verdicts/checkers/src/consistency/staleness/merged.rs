@@ -99,7 +99,7 @@ fn why((object, behind): (&Object<'_>, &Behind), read: &Operation, bound_ns: u64
         "read"
     };
     let is_assumed = object.kind == Kind::Set
-        && wrack_sequential::is_removal(operation)
+        && wrack_guarantees::sequential::is_removal(operation)
         && object.sight.seen == Seen::Acknowledged
         && !change.is_recorded();
     let assumed = match is_assumed {

@@ -10,11 +10,11 @@
 
 use std::cell::LazyCell;
 
+use wrack_guarantees::sequential::is_acknowledged_change;
 use wrack_history::duration;
 use wrack_history::gate::Unit;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Conflict, History, Judgement, Operation, Settings, SmolStr, Verdict};
-use wrack_sequential::is_acknowledged_change;
 
 use super::StalenessSeries;
 use super::behind::{Behind, behind};

@@ -12,9 +12,9 @@
 //! stays complete.
 
 use rustc_hash::FxHashMap;
+use wrack_guarantees::sequential::{Effect, Model, ModelError};
 use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Outcome, SmolStr};
-use wrack_sequential::{Effect, Model, ModelError};
 
 use super::walk::{Item, NEVER, Point, Rules, Walk, scatter};
 use crate::Evidence;

@@ -2,8 +2,8 @@
 //! each key. It is remembered by a hash of 128 bits.
 
 use rustc_hash::FxHashSet;
+use wrack_guarantees::sequential::{AnyModel, Model};
 use wrack_history::sort::OrderBy;
-use wrack_sequential::{AnyModel, Model};
 
 /// A time, and the index of its event for equal times.
 pub(super) type Point = (i128, u64);

@@ -4,9 +4,11 @@
 //! *unverified*, and the number of lost writes is a lower bound.
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_guarantees::sequential::{
+    is_acknowledged_change, is_declined_delete, is_removal, may_change,
+};
 use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Conflict, Fact, Judgement, Operation, Outcome, Value};
-use wrack_sequential::{is_acknowledged_change, is_declined_delete, is_removal, may_change};
 
 use super::lineage::{self, Fate};
 use super::{Losses, UNVERIFIED_WRITES, adds};

@@ -8,11 +8,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_guarantees::sequential::may_change;
 use wrack_history::{
     Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, Operation, Outcome, SmolStr,
     duration,
 };
-use wrack_sequential::may_change;
 
 use super::{Losses, hidden};
 use crate::Evidence;
@@ -119,7 +119,8 @@ impl<'a> Recovery<'a> {
     fn new(evidence: &Evidence<'a>) -> Self {
         let operations = &evidence.history.operations;
         let removes = operations.iter().filter(|operation| {
-            wrack_sequential::is_removal(operation) && operation.outcome != Outcome::Fail
+            wrack_guarantees::sequential::is_removal(operation)
+                && operation.outcome != Outcome::Fail
         });
         let mut positions = FxHashMap::default();
         for effect in evidence.effects() {

@@ -173,7 +173,7 @@ fn a_value_of_a_failed_transaction_is_not_read_from_the_future() {
 /// are not.
 #[test]
 fn generated_histories_get_their_known_verdict() {
-    use wrack_workloads::generated::{Kind, Shape, generate};
+    use wrack_sim::workloads::generated::{Kind, Shape, generate};
     for kind in [Kind::ListAppend, Kind::RwRegister] {
         // In a short history with a single key, few operations precede others in real time.
         let sizes = |seed| [(seed, 5, 300), (seed, 1, 60)];
@@ -196,7 +196,7 @@ fn generated_histories_get_their_known_verdict() {
 /// levels that do not depend on time.
 #[test]
 fn large_histories_with_one_violation_of_real_time_are_decided() {
-    use wrack_workloads::generated::{Kind, Shape, generate};
+    use wrack_sim::workloads::generated::{Kind, Shape, generate};
     let shape = Shape { keys: 100, mutated: true, ..Shape::plain(Kind::RwRegister, 11_000) };
     for (seed, serializable, snapshot_isolation) in [(2, false, true), (5, false, false)] {
         let made = generate(&Shape { seed, ..shape }).unwrap();
@@ -280,7 +280,7 @@ fn the_profiles_agree_with_the_levels_and_styles() {
         let needs_times = matches!(crate::profile(info.code).needs, Needs::Times);
         assert_eq!(needs_times, info.level.has_real_time(), "{}", info.code);
     }
-    for model in wrack_sequential::ALL {
+    for model in wrack_guarantees::sequential::ALL {
         let has_style = Style::of(model.name).is_some();
         assert_eq!(wrack_guarantees::is_transactional(model.name), has_style, "{}", model.name);
     }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_guarantees::sequential::{is_declined_delete, is_removal};
 use wrack_history::{Operation, Outcome, SmolStr, Value};
-use wrack_sequential::{is_declined_delete, is_removal};
 
 use crate::Evidence;
 use crate::support::final_reads::final_reads;

@@ -4,8 +4,8 @@
 //! acknowledged one.
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use wrack_guarantees::sequential::may_change;
 use wrack_history::{Fact, Operation, Value};
-use wrack_sequential::may_change;
 
 use super::state;
 use crate::Evidence;

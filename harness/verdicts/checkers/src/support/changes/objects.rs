@@ -1,9 +1,9 @@
 //! Sorts the operations of each key into changes and reads.
 
 use rustc_hash::FxHashMap;
+use wrack_guarantees::sequential::counter::adds;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Outcome, SmolStr, Value};
-use wrack_sequential::counter::adds;
 
 use super::{Change, Found, Kind, Object, Read, Sight};
 use crate::Evidence;

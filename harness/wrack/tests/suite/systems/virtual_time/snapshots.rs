@@ -217,7 +217,7 @@ fn node_comes_back() {
         return;
     }
     let node = project(&store("node {here}/store.js"), "", SWARM);
-    fs::copy(root().join("harness/benchmarks/virtual/store.js"), node.path().join("store.js"))
+    fs::copy(root().join("tools/benchmarks/virtual/store.js"), node.path().join("store.js"))
         .unwrap();
     compare(&node, "system.toml", SHARED);
 }
@@ -228,7 +228,7 @@ fn tier_all_java_and_databases_come_back() {
     if lacks(&[Namespaces, Java, Redis, Sentinel, Etcd, PostgreSql, MariaDb]) {
         return;
     }
-    let source = |name| root().join("harness/benchmarks/virtual").join(name);
+    let source = |name| root().join("tools/benchmarks/virtual").join(name);
     let java = project(&store("java -cp {here} Store"), "", SWARM);
     build(&java, &format!("javac -J-XX:-UsePerfData -d . {}", source("Store.java").display()));
     compare(&java, "system.toml", SHARED);

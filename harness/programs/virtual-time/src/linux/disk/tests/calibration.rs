@@ -1,6 +1,6 @@
 //! Verifies that the default model can draw the states that real file systems have left.
 //!
-//! `harness/benchmarks/virtual/calibrate.py` measures them, and names its file in `WRACK_DISK_STATES`.
+//! `tools/benchmarks/virtual/calibrate.py` measures them, and names its file in `WRACK_DISK_STATES`.
 //! `measured.txt` has some of its lines.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -61,16 +61,15 @@ mod takes;
 #[cfg(test)]
 mod tests;
 
+pub(super) use part::{functions, is_insertion, is_removal, without_values};
+use stay::{Conflict, NONE, Place, Stays};
+use takes::Taken;
+use wrack_guarantees::sequential::ModelError;
+use wrack_guarantees::sequential::contents::{Container, Step};
 use wrack_history::sort::OrderBy;
-use wrack_sequential::ModelError;
-use wrack_sequential::contents::{Container, Step};
 
 use super::call::{Answer, Call, Decision, Task};
 use super::search::by_search;
-use stay::{Conflict, NONE, Place, Stays};
-use takes::Taken;
-
-pub(super) use part::{functions, is_insertion, is_removal, without_values};
 
 /// A container for which stays decide whether a legal order exists.
 pub(super) trait Order: Container {

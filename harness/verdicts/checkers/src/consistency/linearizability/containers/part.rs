@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use wrack_guarantees::sequential::Specification;
+use wrack_guarantees::sequential::contents::Container;
+use wrack_guarantees::sequential::priority_queue::PriorityQueue;
+use wrack_guarantees::sequential::queue::Queue;
+use wrack_guarantees::sequential::stack::Stack;
 use wrack_history::{Operation, Outcome, Value};
-use wrack_sequential::Specification;
-use wrack_sequential::contents::Container;
-use wrack_sequential::priority_queue::PriorityQueue;
-use wrack_sequential::queue::Queue;
-use wrack_sequential::stack::Stack;
 
 /// The functions of this model that insert and remove a value; none if it is not a container.
 pub(in super::super) fn functions(model: &str) -> Option<(&'static str, &'static str)> {

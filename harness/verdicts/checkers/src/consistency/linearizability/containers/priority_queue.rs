@@ -27,8 +27,8 @@
 //!
 //! Source: Lee and Mathur, arXiv 2410.04581, also delete the largest value first.
 
-use wrack_sequential::contents::Container;
-use wrack_sequential::priority_queue::PriorityQueue;
+use wrack_guarantees::sequential::contents::Container;
+use wrack_guarantees::sequential::priority_queue::PriorityQueue;
 
 use super::Order;
 use super::stay::{Conflict, Fix, INSERTIONS, Place, REMOVALS, Stay, Stays};

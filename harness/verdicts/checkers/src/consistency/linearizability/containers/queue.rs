@@ -36,8 +36,8 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use wrack_guarantees::sequential::queue::Queue;
 use wrack_history::sort::OrderBy;
-use wrack_sequential::queue::Queue;
 
 use super::Order;
 use super::stay::{Conflict, Fix, NONE, Place, Stay, Stays};

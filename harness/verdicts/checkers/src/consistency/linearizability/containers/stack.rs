@@ -46,12 +46,12 @@ mod gaps;
 
 use std::ops::Range;
 
-use wrack_sequential::stack::Stack;
+use bottoms::Bottoms;
+use gaps::Gaps;
+use wrack_guarantees::sequential::stack::Stack;
 
 use super::Order;
 use super::stay::{AT_ONCE, Conflict, Fix, INSERTIONS, Place, REMOVALS, Stays};
-use bottoms::Bottoms;
-use gaps::Gaps;
 
 impl Order for Stack {
     const ALGORITHM: &'static str = "stack order";

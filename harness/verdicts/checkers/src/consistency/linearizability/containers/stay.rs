@@ -1,6 +1,6 @@
 //! When each value can have been inside, and whether an empty removal is possible.
 
-use wrack_sequential::contents::{Contents, Step};
+use wrack_guarantees::sequential::contents::{Contents, Step};
 
 use super::super::call::{Call, Event, events};
 

@@ -1,11 +1,11 @@
 //! Containers, compared with the general search. The tests of all models compare them with every order.
 
 use proptest::prelude::*;
+use wrack_guarantees::sequential::Specification;
+use wrack_guarantees::sequential::priority_queue::PriorityQueue;
+use wrack_guarantees::sequential::queue::Queue;
+use wrack_guarantees::sequential::stack::Stack;
 use wrack_history::{Operation, Verdict};
-use wrack_sequential::Specification;
-use wrack_sequential::priority_queue::PriorityQueue;
-use wrack_sequential::queue::Queue;
-use wrack_sequential::stack::Stack;
 
 use super::super::GUARANTEE;
 use super::super::call::{Answer, Core, Task};

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_guarantees::sequential::bank::as_pairs;
 use wrack_history::{Conflict, Operation, Value};
-use wrack_sequential::bank::as_pairs;
 
 use super::{Explainer, Explanation, explanation};
 use crate::explanation::wrong_total;

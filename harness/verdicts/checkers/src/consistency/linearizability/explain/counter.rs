@@ -3,9 +3,9 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use wrack_guarantees::sequential::counter::is_increment;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Conflict, Operation, Outcome};
-use wrack_sequential::counter::is_increment;
 
 use super::{Explainer, Explanation, explanation};
 use crate::explanation::{PROOF, wrong_counter};

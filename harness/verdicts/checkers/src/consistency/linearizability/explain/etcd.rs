@@ -1,6 +1,6 @@
 //! Watches of etcd that break a promise.
 
-use wrack_sequential::etcd::broken_watch;
+use wrack_guarantees::sequential::etcd::broken_watch;
 
 use super::{Explainer, Explanation, explanation};
 use crate::support::anomaly::conflict_among;

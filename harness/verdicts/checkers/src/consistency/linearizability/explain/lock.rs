@@ -1,9 +1,9 @@
 //! Contradictions in a lock.
 
+use wrack_guarantees::sequential::lock::{Lock, token};
+use wrack_guarantees::sequential::{Model, is_refused};
 use wrack_history::duration::{format, seconds};
 use wrack_history::{Conflict, Operation};
-use wrack_sequential::lock::{Lock, token};
-use wrack_sequential::{Model, is_refused};
 
 use super::{COMPARED_MAX, Explainer, Explanation, explanation};
 use crate::explanation::PROOF;

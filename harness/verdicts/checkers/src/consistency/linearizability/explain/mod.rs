@@ -24,9 +24,9 @@ mod unique_ids;
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
+use wrack_guarantees::sequential::Specification;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Conflict, Operation, Outcome, Value};
-use wrack_sequential::Specification;
 
 use super::call::Answer;
 use super::counterexample::counterexample;

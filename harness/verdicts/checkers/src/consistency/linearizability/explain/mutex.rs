@@ -1,8 +1,8 @@
 //! Contradictions in a mutex.
 
+use wrack_guarantees::sequential::is_refused;
 use wrack_history::duration::seconds;
 use wrack_history::{Conflict, Outcome};
-use wrack_sequential::is_refused;
 
 use super::{Explainer, Explanation, explanation};
 use crate::explanation::PROOF;

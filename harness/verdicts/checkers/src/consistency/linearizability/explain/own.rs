@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use wrack_guarantees::sequential::{AnyModel, Model, Specification};
 use wrack_history::sort::OrderBy;
 use wrack_history::{Operation, Outcome, Value};
-use wrack_sequential::{AnyModel, Model, Specification};
 
 use super::super::call::{Answer, Call, calls};
 use super::super::decide;

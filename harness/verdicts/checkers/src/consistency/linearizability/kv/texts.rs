@@ -1,10 +1,10 @@
 //! Reduces texts with appends to registers. [`super`] contains the proof.
 
 use smallvec::SmallVec;
+use wrack_guarantees::sequential::cas_register::{self, CasRegister};
+use wrack_guarantees::sequential::kv::Step;
+use wrack_guarantees::sequential::{Effect, Values};
 use wrack_history::Value;
-use wrack_sequential::cas_register::{self, CasRegister};
-use wrack_sequential::kv::Step;
-use wrack_sequential::{Effect, Values};
 
 use super::pieces::{Pieces, Start};
 use crate::consistency::linearizability::call::{Answer, Call, Core};

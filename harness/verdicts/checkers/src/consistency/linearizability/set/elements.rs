@@ -28,9 +28,9 @@
 
 use rustc_hash::FxHashMap;
 use smallvec::SmallVec;
+use wrack_guarantees::sequential::set::{Set, Step};
+use wrack_guarantees::sequential::{Model, ModelError, Specification};
 use wrack_history::{Operation, Value};
-use wrack_sequential::set::{Set, Step};
-use wrack_sequential::{Model, ModelError, Specification};
 
 use super::super::call::{Answer, Call, Core, Decision, Event, Task, events};
 use super::super::register;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use wrack_guarantees::sequential::Specification;
 use wrack_history::{Operation, Outcome, Value};
-use wrack_sequential::Specification;
 
 use crate::consistency::linearizability::shrink::in_doubt;
 

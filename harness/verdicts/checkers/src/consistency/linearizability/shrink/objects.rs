@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_guarantees::sequential::kv::plain;
+use wrack_guarantees::sequential::lock::{Action, Lock};
+use wrack_guarantees::sequential::{Model, Specification, is_refused};
 use wrack_history::{Moment, Operation, Outcome, Value};
-use wrack_sequential::kv::plain;
-use wrack_sequential::lock::{Action, Lock};
-use wrack_sequential::{Model, Specification, is_refused};
 
 use super::{selected, without_reads, without_values};
 use crate::consistency::linearizability::kv::pieces::{Kind, Piece, Pieces};

@@ -4,9 +4,9 @@
 
 use std::cell::Cell;
 
+use wrack_guarantees::sequential::{AnyModel, Effect, Model, ModelError, Specification};
 use wrack_history::Operation;
-use wrack_sequential::{AnyModel, Effect, Model, ModelError, Specification};
-use wrack_workloads::generated::{Kind, Shape, generate};
+use wrack_sim::workloads::generated::{Kind, Shape, generate};
 
 use super::super::call::calls;
 use super::super::search::{Hints, Stage, spent};

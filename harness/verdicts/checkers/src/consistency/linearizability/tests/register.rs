@@ -2,9 +2,9 @@
 //! only as the theory predicts.
 
 use proptest::prelude::*;
+use wrack_guarantees::sequential::Specification;
 use wrack_history::{Moment, Operation, Value, Verdict};
-use wrack_sequential::Specification;
-use wrack_workloads::generated::{Kind, Shape, generate};
+use wrack_sim::workloads::generated::{Kind, Shape, generate};
 
 use super::decide;
 use crate::consistency::linearizability::call::Answer;

@@ -8,9 +8,9 @@ use std::hash::{BuildHasher, Hash, Hasher};
 use std::rc::Rc;
 
 use rustc_hash::FxBuildHasher;
+use wrack_guarantees::sequential::{Effect, Model, ModelError};
 use wrack_history::Operation;
 use wrack_history::catalogue::ModelInfo;
-use wrack_sequential::{Effect, Model, ModelError};
 
 /// Any model. It passes on only the hint that the search uses, `effect`.
 pub struct ErasedModel(Box<dyn DynModel>);

@@ -13,8 +13,8 @@
 use std::borrow::Cow;
 
 use rustc_hash::FxHashMap;
+use wrack_guarantees::sequential::{ModelError, Specification};
 use wrack_history::{Operation, Outcome, Value};
-use wrack_sequential::{ModelError, Specification};
 
 use crate::consistency::linearizability::call::Answer;
 use crate::consistency::linearizability::{decide, register};

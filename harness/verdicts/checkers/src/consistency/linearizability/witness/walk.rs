@@ -9,7 +9,7 @@ use std::hash::BuildHasher;
 
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use smallvec::SmallVec;
-use wrack_sequential::{Effect, Model};
+use wrack_guarantees::sequential::{Effect, Model};
 
 use super::heuristic::{AHEAD, Heuristic};
 use crate::consistency::linearizability::call::{Call, Event, events};
