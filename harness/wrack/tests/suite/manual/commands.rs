@@ -16,7 +16,7 @@ const VARIABLES: &str = "\
 | variable | sets |
 |---|---|
 | `WRACK_IMAGES`, `WRACK_IMAGE_MEGABYTES`, `WRACK_PULL` | the [cache of images](../../guides/images.md#where-images-come-from) |
-| `WRACK_SNAPSHOT_MB` | the memory for [snapshots](../../concepts/snapshots.md) |
+| `WRACK_SNAPSHOT_MB` | the memory for [snapshots](../../concepts/virtual-time.md#snapshots) |
 | `WRACK_STRACE` | the members whose [system calls are logged](../../guides/troubleshooting.md#the-system-calls-of-a-member) |
 | `WRACK_PROGRAM` | how printed commands start, such as `cargo wrack` |
 | `NO_COLOR` | output without colours |

@@ -1,4 +1,4 @@
-//! Systems from compose files: the page `docs/reference/compose.md`.
+//! Systems from compose files: the page `docs/start/compose.md`.
 
 use super::super::needs::{Need, lacks};
 use super::super::retry_unknown;

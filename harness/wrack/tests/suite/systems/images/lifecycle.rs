@@ -1,4 +1,4 @@
-//! The life cycle of services, and starts that fail: `docs/reference/compose.md` and `docs/guides/describe-a-system.md`.
+//! The life cycle of services, and starts that fail: `docs/start/compose.md` and `docs/guides/describe-a-system.md`.
 
 use super::super::needs::{Need, lacks};
 use super::super::time::retry_in_real_time;

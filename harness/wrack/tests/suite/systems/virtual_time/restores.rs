@@ -1,4 +1,4 @@
-//! No verdict rests on a restore: `docs/concepts/snapshots.md`.
+//! No verdict rests on a restore: `docs/concepts/virtual-time.md`.
 
 use super::super::needs::{Need, lacks};
 use super::{RESULT, RUN, check, of_python, store_in_python};

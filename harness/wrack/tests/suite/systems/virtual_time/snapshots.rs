@@ -1,4 +1,4 @@
-//! Snapshots change only the speed: `docs/concepts/snapshots.md`.
+//! Snapshots change only the speed: `docs/concepts/virtual-time.md`.
 
 use std::fs;
 use std::ops::Range;
