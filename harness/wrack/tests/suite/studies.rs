@@ -1,4 +1,4 @@
-//! The conclusions of `docs/guides/studies.md`, and its checks against closed formulas, with fewer seeds.
+//! The conclusions of `docs/guides/studies.md`, and the formulas in `docs/results/fidelity.md`, with fewer seeds.
 
 use serde_json::{Value, json};
 

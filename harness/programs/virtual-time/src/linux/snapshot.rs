@@ -11,6 +11,10 @@
 //! back to an earlier snapshot discards the later ones. No later snapshot is taken while a thread
 //! is stalled, paused, spinning or syncing, or while a power failure could still bring back a
 //! removed file.
+//!
+//! A restored program can see four differences from a cold start: the lines of `/proc/self/maps`,
+//! the inodes of `/proc`, the process id in `SO_PEERCRED` of a connected Unix socket, and the order
+//! of the next events of an `epoll` at which no thread was waiting.
 
 mod attributes;
 mod contents;
