@@ -3,6 +3,7 @@ use wrack_history::event::{
     Damage, DiskChange, Event, EventKind, ExitStatus, LogEntry, LogLine, LossReason, LostChange,
     MemberEvent, Note,
 };
+use wrack_history::fact::Reported;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, MemberSet, NodeEffect};
 use wrack_history::function::Access;
@@ -76,7 +77,8 @@ fn each_released_fact_is_read_as_data_and_written_as_it_was() {
 #[test]
 fn facts_of_designs_stay_facts() {
     let custom = |name: &str| Fact::Custom { name: name.into(), value: 2.into() };
-    let facts = [custom("members"), custom("wrack.purged"), custom("wrack.exited"), Fact::Crashed];
+    let facts =
+        [custom("members"), Reported::Purged(2).into(), custom("wrack.exited"), Fact::Crashed];
     let facts = Vec::from(facts.map(|fact| FactRecord { ns: 0, node: 0, fact }));
     let run = read_result(&result_with(&facts).to_string()).unwrap();
     assert_eq!((run.facts, run.events), (facts, Vec::new()));

@@ -267,7 +267,7 @@ impl Host {
     fn follow_outbox(&self, fact: &Fact, cx: &mut Cx<'_>) {
         let Some(backlogs) = &self.backlogs else { return };
         let mut outbox = self.handover.outbox.borrow_mut();
-        if Reported::of(fact) == Some(Reported::Reset) {
+        if *fact == Fact::Reported(Reported::Reset) {
             outbox.reset();
         }
         if let Fact::Effect { operation, key, value, position } = fact

@@ -106,71 +106,6 @@ fn predicate_with(
     let node = |node: &u16| text::node(run, *node);
     let name =
         |id: &u64| run.history.operation(*id).map_or_else(|| format!("operation {id}"), &words);
-    match Reported::of(&record.fact) {
-        Some(Reported::Created { resource, owner, by }) => {
-            return format!(
-                "{} {resource} for {owner} at the request of {}",
-                tense.of("creates", "created"),
-                node(&by)
-            );
-        }
-        Some(Reported::Destroyed(resource)) => {
-            return format!("{} {resource}", tense.of("destroys", "destroyed"));
-        }
-        Some(Reported::Released(owner)) => {
-            return format!("{} {owner}", tense.of("deletes", "deleted"));
-        }
-        Some(Reported::Reset) => {
-            return tense
-                .of(
-                    "rebuilds its state from the start of its log",
-                    "rebuilt its state from the start of its log",
-                )
-                .into();
-        }
-        Some(Reported::Audited { operation, entry }) => {
-            return format!(
-                "{} {} as entry {entry}",
-                tense.of("records", "recorded"),
-                name(&operation)
-            );
-        }
-        Some(Reported::Purged(entry)) => {
-            return format!("{} the entries up to {entry}", tense.of("deletes", "deleted"));
-        }
-        Some(Reported::DeadLettered(operation)) => {
-            return format!(
-                "{} the event of {} to the dead-letter queue",
-                tense.of("moves", "moved"),
-                name(&operation)
-            );
-        }
-        Some(Reported::Claimed(what)) => {
-            return format!("{} {what}", tense.of("claims", "claimed"));
-        }
-        Some(Reported::Unclaimed(what)) => {
-            return format!("{} {what}", tense.of("gives up", "gave up"));
-        }
-        Some(Reported::Decided(what, value)) => {
-            return format!("{} {value} for {what}", tense.of("decides on", "decided on"));
-        }
-        Some(Reported::External) => {
-            return format!("{} as an external service", tense.of("starts", "started"));
-        }
-        Some(Reported::Exited) => {
-            return tense
-                .of("finishes its shutdown and exits", "finished its shutdown and exited")
-                .into();
-        }
-        Some(Reported::Counted(incident)) => {
-            return format!(
-                "{} the metric {}",
-                tense.of("increments", "incremented"),
-                incident.metric()
-            );
-        }
-        _ => {}
-    }
     match &record.fact {
         Fact::Booted { boot: 0 } => tense.of("boots", "booted").into(),
         Fact::Booted { .. } => tense.of("restarts", "restarted").into(),
@@ -311,6 +246,56 @@ fn predicate_with(
         Fact::Replicated { position } => {
             format!("{} up to position {}", tense.of("catches", "caught"), place(*position))
         }
+        Fact::Reported(Reported::Created { resource, owner, by }) => {
+            format!(
+                "{} {resource} for {owner} at the request of {}",
+                tense.of("creates", "created"),
+                node(by)
+            )
+        }
+        Fact::Reported(Reported::Destroyed(resource)) => {
+            format!("{} {resource}", tense.of("destroys", "destroyed"))
+        }
+        Fact::Reported(Reported::Released(owner)) => {
+            format!("{} {owner}", tense.of("deletes", "deleted"))
+        }
+        Fact::Reported(Reported::Reset) => tense
+            .of(
+                "rebuilds its state from the start of its log",
+                "rebuilt its state from the start of its log",
+            )
+            .into(),
+        Fact::Reported(Reported::Audited { operation, entry }) => {
+            format!("{} {} as entry {entry}", tense.of("records", "recorded"), name(operation))
+        }
+        Fact::Reported(Reported::Purged(entry)) => {
+            format!("{} the entries up to {entry}", tense.of("deletes", "deleted"))
+        }
+        Fact::Reported(Reported::DeadLettered(operation)) => {
+            format!(
+                "{} the event of {} to the dead-letter queue",
+                tense.of("moves", "moved"),
+                name(operation)
+            )
+        }
+        Fact::Reported(Reported::Claimed(what)) => {
+            format!("{} {what}", tense.of("claims", "claimed"))
+        }
+        Fact::Reported(Reported::Unclaimed(what)) => {
+            format!("{} {what}", tense.of("gives up", "gave up"))
+        }
+        Fact::Reported(Reported::Decided(what, value)) => {
+            format!("{} {value} for {what}", tense.of("decides on", "decided on"))
+        }
+        Fact::Reported(Reported::External) => {
+            format!("{} as an external service", tense.of("starts", "started"))
+        }
+        Fact::Reported(Reported::Exited) => {
+            tense.of("finishes its shutdown and exits", "finished its shutdown and exited").into()
+        }
+        Fact::Reported(Reported::Counted(incident)) => {
+            format!("{} the metric {}", tense.of("increments", "incremented"), incident.metric())
+        }
         Fact::Custom { name, value: Value::Nil } => name.to_string(),
         Fact::Custom { name, value } => match members(name, value, run) {
             Some(members) => format!("{} {members} as members", tense.of("counts", "counted")),
@@ -323,7 +308,7 @@ fn predicate_with(
 /// Whether a design defines the fact, so that its [`predicate`] is no clause, but its name and its value.
 fn is_foreign(fact: &Fact, run: &Run) -> bool {
     let Fact::Custom { name, value } = fact else { return false };
-    Reported::of(fact).is_none() && members(name, value, run).is_none()
+    members(name, value, run).is_none()
 }
 
 /// The names of the members of a group, which a node of Raft notes as a list of numbers.

@@ -4,6 +4,7 @@
 //! during a run or from a recorded one. Facts refer to operations by the id that the harness
 //! assigns. A design carries this id but cannot read it.
 
+mod codec;
 mod reported;
 
 use serde::{Deserialize, Serialize};
@@ -11,13 +12,14 @@ use smol_str::SmolStr;
 
 use crate::NodeIndex;
 use crate::value::Value;
+pub use codec::digest_of_fact;
 pub use reported::{Incident, Reported};
 
 /// One fact, which holds from the time of its record.
 ///
 /// Add new kinds at the end, because the position among the variants enters the trace hash.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(rename_all = "snake_case", remote = "Self")]
 pub enum Fact {
     /// The node booted.
     Booted {
@@ -240,6 +242,9 @@ pub enum Fact {
         /// Whether it committed.
         committed: bool,
     },
+    /// A report on external resources, audit trails, claims or incidents.
+    #[serde(skip)]
+    Reported(Reported),
 }
 
 /// Whether only one node should have a role at a time.
@@ -274,12 +279,9 @@ impl Fact {
     pub fn is_named(&self, wanted: &str) -> bool {
         match self {
             Self::Role { role, .. } => wanted.strip_prefix("role.") == Some(role.as_str()),
-            Self::Custom { name, .. } => match Reported::of(self) {
-                Some(Reported::Counted(incident)) => wanted == incident.metric(),
-                Some(Reported::DeadLettered(_)) => wanted == Reported::DEAD_LETTERS.name,
-                _ => wanted == name.as_str(),
-            },
-            Self::Sometimes { name } => wanted == name.as_str(),
+            Self::Reported(Reported::Counted(incident)) => wanted == incident.metric(),
+            Self::Reported(Reported::DeadLettered(_)) => wanted == Reported::DEAD_LETTERS.name,
+            Self::Custom { name, .. } | Self::Sometimes { name } => wanted == name.as_str(),
             other => wanted == other.kind(),
         }
     }
@@ -296,13 +298,11 @@ impl Fact {
             | Self::Compared { operation, .. }
             | Self::CacheRead { operation, .. }
             | Self::Prepared { operation, .. }
-            | Self::Settled { operation, .. } => Some(*operation),
-            _ => match Reported::of(self)? {
-                Reported::Audited { operation, .. } | Reported::DeadLettered(operation) => {
-                    Some(operation)
-                }
-                _ => None,
-            },
+            | Self::Settled { operation, .. }
+            | Self::Reported(
+                Reported::Audited { operation, .. } | Reported::DeadLettered(operation),
+            ) => Some(*operation),
+            _ => None,
         }
     }
 
@@ -341,6 +341,7 @@ impl Fact {
             Self::Custom { .. } => "custom",
             Self::Prepared { .. } => "prepared",
             Self::Settled { .. } => "settled",
+            Self::Reported(_) => "reported",
         }
     }
 }

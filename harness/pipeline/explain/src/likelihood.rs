@@ -184,6 +184,7 @@ fn is_turning(fact: &Fact) -> bool {
             | Fact::Prepared { .. }
             | Fact::Sometimes { .. }
             | Fact::Custom { .. }
+            | Fact::Reported(_)
     )
 }
 

@@ -5,7 +5,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::fact::Reported;
 use wrack_history::fault_detail::NodeEffect;
 use wrack_history::stack::Hit;
-use wrack_history::{FactRecord, FaultKind, Settings, Target};
+use wrack_history::{Fact, FactRecord, FaultKind, Settings, Target};
 use wrack_sim::world::TailChance;
 use wrack_sim::{Control, NodeId};
 
@@ -106,7 +106,7 @@ impl FaultBehaviour for NodeStop {
     fn wants_turn_after(&mut self, record: &FactRecord) -> bool {
         let node = NodeId(record.node);
         let has_exited =
-            self.running.contains(&node) && Reported::of(&record.fact) == Some(Reported::Exited);
+            self.running.contains(&node) && record.fact == Fact::Reported(Reported::Exited);
         if has_exited {
             self.exited.push(node);
         }

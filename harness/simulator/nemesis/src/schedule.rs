@@ -293,7 +293,7 @@ impl Controller for Nemesis {
     }
 
     fn on_fact(&mut self, record: &FactRecord, world: &mut dyn World) {
-        if matches!(record.fact, Fact::Custom { .. }) {
+        if matches!(record.fact, Fact::Custom { .. } | Fact::Reported(_)) {
             for (name, occurrence) in &mut self.occurrences {
                 if occurrence.wants_turn_after(record) {
                     self.agenda.push(world.now_ns(), Step::Turn, *name);

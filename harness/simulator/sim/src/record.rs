@@ -104,15 +104,6 @@ pub fn traced(kind: TraceKind, ns: u64, (node, peer): (NodeId, NodeId), detail: 
     TraceEvent { ns, detail, kind, node: node.0, peer: peer.0 }
 }
 
-/// What a fact adds to the hash. The message of a failed assertion is left out, because it is a sentence.
-#[inline]
-pub fn digest_of_fact(fact: &Fact) -> u64 {
-    match fact {
-        Fact::AssertionFailed { name, .. } => Digest::of(name),
-        other => Digest::of(other),
-    }
-}
-
 impl Recorder {
     /// Creates a recorder without events.
     pub fn new(level: TraceLevel, keep_all_facts: bool) -> Self {
@@ -468,6 +459,8 @@ impl Recorder {
 
 #[cfg(test)]
 mod tests {
+    use wrack_history::fact::digest_of_fact;
+
     use super::*;
 
     fn hash_of_fault(name: &str, detail: &str) -> u64 {

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use wrack_history::event::{Event, EventKind};
+use wrack_history::fact::digest_of_fact;
 use wrack_history::trace::EventContent;
 use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
 use wrack_sim::clock::Clock;
 use wrack_sim::driver::Doubt;
 use wrack_sim::network::FaultHandle;
 use wrack_sim::node::MessageClass;
-use wrack_sim::record::{digest_of_fact, traced};
+use wrack_sim::record::traced;
 use wrack_sim::world::ClockUse;
 use wrack_sim::{EngineConfig, NodeId, Recorder};
 

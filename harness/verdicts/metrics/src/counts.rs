@@ -3,7 +3,7 @@
 use wrack_checkers::{AUDITED, LOST_WRITES, UNVERIFIED_WRITES};
 use wrack_history::catalogue::NamedDoc;
 use wrack_history::fact::Reported;
-use wrack_history::{FactRecord, Judgement, Run, Verdict};
+use wrack_history::{Fact, FactRecord, Judgement, Run, Verdict};
 use wrack_plain_text::text::counted;
 
 use super::Observed;
@@ -63,8 +63,8 @@ pub(super) fn audited(run: &Run) -> Observed {
 
 /// The times of the incidents that this metric counts.
 pub(super) fn times(facts: &[FactRecord], metric: &str) -> impl Iterator<Item = u64> {
-    facts.iter().filter_map(move |record| match Reported::of(&record.fact)? {
-        Reported::Counted(one) if one.metric() == metric => Some(record.ns),
+    facts.iter().filter_map(move |record| match record.fact {
+        Fact::Reported(Reported::Counted(one)) if one.metric() == metric => Some(record.ns),
         _ => None,
     })
 }

@@ -93,11 +93,10 @@ impl Queues {
                     let from_ns = record.ns.saturating_sub(lag_ns);
                     queues.as_seen.push(Delay::new(from_ns, Some(from_ns + lag_ns)));
                 }
-                other => {
-                    if let Some(Reported::DeadLettered(operation)) = Reported::of(other) {
-                        queues.dead_letters_ns.entry(operation).or_insert(record.ns);
-                    }
+                Fact::Reported(Reported::DeadLettered(operation)) => {
+                    queues.dead_letters_ns.entry(*operation).or_insert(record.ns);
                 }
+                _ => {}
             }
         }
         let effects = all.values().flat_map(|one| one.effects.values().enumerate());

@@ -1,4 +1,4 @@
-//! What designs report about external resources, audit trails and incidents. It is stored as custom facts.
+//! What designs report about external resources, audit trails and incidents.
 
 use smol_str::SmolStr;
 
@@ -8,8 +8,7 @@ use crate::catalogue::NamedDoc;
 use crate::value::Value;
 
 /// A report of a node, for `note(reported.into())`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Reported {
     /// An external resource exists from now on.
     Created {
@@ -53,7 +52,7 @@ pub enum Reported {
 }
 
 /// An event that a metric counts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Incident {
     /// An instance had to start before it could serve a request.
@@ -85,100 +84,12 @@ impl Incident {
 
 impl From<Reported> for Fact {
     fn from(reported: Reported) -> Self {
-        let number = |number: u64| Value::Integer(number.cast_signed());
-        let (name, value) = match reported {
-            Reported::Created { resource, owner, by } => {
-                let parts = [Value::Text(resource), Value::Text(owner), number(by.into())];
-                ("created", Value::list(parts))
-            }
-            Reported::Destroyed(resource) => ("destroyed", Value::Text(resource)),
-            Reported::Reset => ("reset", Value::Nil),
-            Reported::External => ("external", Value::Nil),
-            Reported::Released(owner) => ("released", Value::Text(owner)),
-            Reported::Audited { operation, entry } => {
-                ("audited", Value::pair(number(operation), number(entry)))
-            }
-            Reported::DeadLettered(operation) => ("dead-lettered", number(operation)),
-            Reported::Exited => ("exited", Value::Bool(true)),
-            Reported::Claimed(what) => ("claimed", Value::Text(what)),
-            Reported::Unclaimed(what) => ("unclaimed", Value::Text(what)),
-            Reported::Decided(what, value) => ("decided", Value::pair(Value::Text(what), value)),
-            Reported::Purged(entry) => ("purged", number(entry)),
-            Reported::Counted(incident) => ("counted", incident.metric().into()),
-        };
-        Self::Custom { name: format!("{PREFIX}{name}").into(), value }
+        Self::Reported(reported)
     }
 }
-
-/// Separates these facts from those that designs define.
-const PREFIX: &str = "wrack.";
 
 impl Reported {
     /// The entry in the `facts` of a design that reports dead letters. Without it, their metric is unknown and not 0.
     pub const DEAD_LETTERS: NamedDoc =
         NamedDoc::new("dead-letters", "an event used up its attempts and became a dead letter");
-
-    /// The report that a fact stores, if it stores one.
-    #[inline]
-    pub fn of(fact: &Fact) -> Option<Self> {
-        let Fact::Custom { name, value } = fact else { return None };
-        Self::decode(name.strip_prefix(PREFIX)?, value)
-    }
-
-    fn decode(name: &str, value: &Value) -> Option<Self> {
-        use Value::{Integer, Text};
-        let parts = value.as_list().unwrap_or(std::slice::from_ref(value));
-        Some(match (name, parts) {
-            ("created", [Text(resource), Text(owner), Integer(by)]) => {
-                let (resource, owner) = (resource.clone(), owner.clone());
-                Self::Created { resource, owner, by: (*by).try_into().ok()? }
-            }
-            ("destroyed", [Text(resource)]) => Self::Destroyed(resource.clone()),
-            ("reset", _) => Self::Reset,
-            ("external", _) => Self::External,
-            ("released", [Text(owner)]) => Self::Released(owner.clone()),
-            ("audited", [Integer(operation), Integer(entry)]) => {
-                Self::Audited { operation: operation.cast_unsigned(), entry: entry.cast_unsigned() }
-            }
-            ("dead-lettered", [Integer(operation)]) => {
-                Self::DeadLettered(operation.cast_unsigned())
-            }
-            ("exited", _) => Self::Exited,
-            ("claimed", [Text(what)]) => Self::Claimed(what.clone()),
-            ("unclaimed", [Text(what)]) => Self::Unclaimed(what.clone()),
-            ("decided", [Text(what), value]) => Self::Decided(what.clone(), value.clone()),
-            ("purged", [Integer(entry)]) => Self::Purged(entry.cast_unsigned()),
-            ("counted", [Text(metric)]) => {
-                Self::Counted(Incident::ALL.into_iter().find(|one| one.metric() == metric)?)
-            }
-            _ => return None,
-        })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_report_is_read_from_its_fact() {
-        for reported in [
-            Reported::Created { resource: "machine 1".into(), owner: "web".into(), by: 3 },
-            Reported::Destroyed("machine 1".into()),
-            Reported::Reset,
-            Reported::External,
-            Reported::Released("web".into()),
-            Reported::Audited { operation: 7, entry: 2 },
-            Reported::Purged(2),
-            Reported::DeadLettered(3),
-            Reported::Exited,
-            Reported::Claimed("job 1".into()),
-            Reported::Unclaimed("job 1".into()),
-            Reported::Decided("job 1".into(), Value::list([1.into()])),
-            Reported::Counted(Incident::ColdStart),
-        ] {
-            assert_eq!(Reported::of(&reported.clone().into()), Some(reported));
-        }
-        assert_eq!(Reported::of(&Fact::Custom { name: "purged".into(), value: 2.into() }), None);
-    }
 }

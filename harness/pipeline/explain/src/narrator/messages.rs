@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::picture::{Cause, Mark, Message, SpaceTime};
 use wrack_history::trace::MessageContent;
-use wrack_history::{Anomaly, FactRecord, Operation, TraceEvent, TraceKind};
+use wrack_history::{Anomaly, Fact, FactRecord, Operation, TraceEvent, TraceKind};
 use wrack_plain_text::fact::predicate;
 use wrack_plain_text::order::{self, Entry};
 use wrack_plain_text::{members, operation, text};
@@ -97,7 +97,14 @@ fn sent(timeline: &Timeline<'_>, is_wanted: impl Fn(&TraceEvent) -> bool) -> Vec
 
 /// Whether a fact helps a reader of the diagram.
 fn is_mark(record: &FactRecord) -> bool {
-    !matches!(record.fact.kind(), "appended" | "committed" | "applied" | "sometimes" | "durable")
+    !matches!(
+        record.fact,
+        Fact::Appended { .. }
+            | Fact::Committed { .. }
+            | Fact::Applied { .. }
+            | Fact::Sometimes { .. }
+            | Fact::Durable { .. }
+    )
 }
 
 fn message(event: &TraceEvent, content: &MessageContent, timeline: &Timeline<'_>) -> Message {

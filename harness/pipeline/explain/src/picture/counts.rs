@@ -28,7 +28,7 @@ pub(super) fn to_series(facts: &[FactRecord], run: &Run, samples: &[u64]) -> Vec
     }
     for incident in Incident::ALL {
         let counted =
-            facts.iter().filter(|one| Reported::of(&one.fact) == Some(Reported::Counted(incident)));
+            facts.iter().filter(|one| one.fact == Fact::Reported(Reported::Counted(incident)));
         let spans: Vec<_> = counted.map(|record| (record.ns, NEVER)).collect();
         all.extend((!spans.is_empty()).then_some((incident.metric(), spans)));
     }

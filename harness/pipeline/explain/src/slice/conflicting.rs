@@ -57,7 +57,7 @@ pub(super) fn follow<'a>(
         }
         (Fact::Compared { .. }, _) => lost_update(tracer, step, operation?, earlier_step, other),
         (Fact::Booted { .. }, _) => return None,
-        (fact, _) if matches!(Reported::of(fact), Some(Reported::DeadLettered(_))) => {
+        (Fact::Reported(Reported::DeadLettered(_)), _) => {
             other.and_then(|change| queues::dead_letter(tracer, change))
         }
         (Fact::AssertionFailed { .. }, _) => {
@@ -73,9 +73,10 @@ pub(super) fn follow<'a>(
         (Fact::Effect { .. }, Some(_)) => {
             other.and_then(|other| storage::broken_promise(tracer, other, step))
         }
-        (Fact::Custom { .. }, Some((FactRecord { fact: Fact::Role { .. }, .. }, _))) => {
-            answered_in_role(tracer, step)
-        }
+        (
+            Fact::Custom { .. } | Fact::Reported(_),
+            Some((FactRecord { fact: Fact::Role { .. }, .. }, _)),
+        ) => answered_in_role(tracer, step),
         (Fact::Derived { .. }, _) => other.and_then(|change| skipped(tracer, step, change)),
         _ => consensus::follow(tracer, record, step, pair),
     };
@@ -106,7 +107,8 @@ pub(super) fn follow<'a>(
         | Fact::Installed { .. }
         | Fact::Compacted { .. }
         | Fact::Durable { .. }
-        | Fact::Custom { .. } => {
+        | Fact::Custom { .. }
+        | Fact::Reported(_) => {
             // The message is to blame only if it led directly to this step, and arrived after the contradicted event.
             let is_prompted = flow[begun].message().is_some()
                 && flow[step].continues() == Some(begun)
@@ -123,8 +125,8 @@ pub(super) fn follow<'a>(
 /// Whether two facts are reports of the same kind of state, so that neither one is the standard for the other.
 fn are_rivals(one: &Fact, other: &Fact) -> bool {
     let is_snapshot = |fact| matches!(fact, &Fact::Installed { .. } | &Fact::Compacted { .. });
-    is_snapshot(one) && is_snapshot(other)
-        || matches!(one, Fact::Custom { .. }) && one.kind() == other.kind()
+    let is_report = |fact| matches!(fact, &Fact::Custom { .. } | &Fact::Reported(_));
+    is_snapshot(one) && is_snapshot(other) || is_report(one) && is_report(other)
 }
 
 /// A copy went past a change in this step, without ever having received it.
@@ -257,19 +259,17 @@ fn answered_in_role(tracer: &mut Tracer<'_>, step: StepId) -> Option<Conclusion>
 
 /// Whether both facts report the same thing being done.
 fn is_repeat(fact: &Fact, earlier: &Fact) -> bool {
-    match (Reported::of(fact), Reported::of(earlier)) {
-        (Some(Reported::Created { .. }), Some(Reported::Created { .. })) => true,
-        _ => {
-            let is_done = match (fact, earlier) {
-                (Fact::Posted { book, .. }, Fact::Posted { book: other, .. }) => book == other,
-                _ => !matches!(fact, Fact::Settled { .. } | Fact::Compared { .. }),
-            };
-            is_done
-                && fact.kind() == earlier.kind()
-                && fact.operation().is_some()
-                && fact.operation() == earlier.operation()
+    let is_done = match (fact, earlier) {
+        (Fact::Reported(Reported::Created { .. }), Fact::Reported(Reported::Created { .. })) => {
+            return true;
         }
-    }
+        (Fact::Posted { book, .. }, Fact::Posted { book: other, .. }) => book == other,
+        _ => !matches!(fact, Fact::Settled { .. } | Fact::Compared { .. }),
+    };
+    is_done
+        && fact.kind() == earlier.kind()
+        && fact.operation().is_some()
+        && fact.operation() == earlier.operation()
 }
 
 /// The message of a step, if the node had already received a later one from the same sender.

@@ -12,7 +12,7 @@ use super::tracer::{Conclude, Conclusion, Tracer};
 pub(super) fn dead_letter(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
     let flow = tracer.flow;
     let is_dead =
-        |(_, fact): &(_, &Fact)| matches!(Reported::of(fact), Some(Reported::DeadLettered(_)));
+        |(_, fact): &(_, &Fact)| matches!(fact, Fact::Reported(Reported::DeadLettered(_)));
     let (step, fact) = flow.noting(change.id).find(is_dead)?;
     let node = flow[step].node;
     let earlier = flow.carrying(change.id).filter(|it| flow[*it].sent < step);

@@ -257,8 +257,7 @@ pub(super) fn follow(
     }
     let has_restarted = tracer.show_restart(node, first, second).is_some();
     let installed = flow.facts_of(node, first..second).rfind(|(_, fact)| {
-        matches!(fact, Fact::Installed { .. })
-            || matches!(Reported::of(fact), Some(Reported::Reset))
+        matches!(fact, Fact::Installed { .. } | Fact::Reported(Reported::Reset))
     });
     installed.iter().for_each(|(step, fact)| tracer.show_fact(*step, fact));
     let sender = inputs(tracer, [first, second], id).map(|[_, (_, again)]| flow[again].from);

@@ -95,7 +95,7 @@ fn final_effects(part: &Part, facts: &[FactRecord]) -> BTreeMap<u64, FactRecord>
             }
             Fact::Truncated { from } => log.retain(|(position, _)| position < from),
             Fact::Role { role, .. } if is_exclusive(role) => primary = usize::from(record.node),
-            fact if Reported::of(fact) == Some(Reported::Reset) => log.clear(),
+            Fact::Reported(Reported::Reset) => log.clear(),
             _ => {}
         }
     }

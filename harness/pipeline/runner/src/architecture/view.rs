@@ -266,9 +266,8 @@ impl<'a> View<'a> {
             Fact::Acknowledged { operation } => acknowledged.contains(operation),
             _ => true,
         };
-        let is_dead_letter = |record: &FactRecord| {
-            matches!(Reported::of(&record.fact), Some(Reported::DeadLettered(_)))
-        };
+        let is_dead_letter =
+            |record: &FactRecord| matches!(record.fact, Fact::Reported(Reported::DeadLettered(_)));
         let translate = |record: &FactRecord| match inside(self.subject(), record) {
             None if self.code == "MISS" && is_dead_letter(record) => {
                 let node = record.node.wrapping_sub(self.subject().nodes.start);

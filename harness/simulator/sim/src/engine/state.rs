@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use wrack_history::fact::digest_of_fact;
 use wrack_history::setting::Delay;
 use wrack_history::trace::EventContent;
 use wrack_history::{Fact, FactRecord, SmolStr, TraceKind};
@@ -21,7 +22,7 @@ use crate::disk::{CrashTail, Disk, DiskError, SyncPoint};
 use crate::network::{FaultHandle, Network, RuleId};
 use crate::node::{AnyEffects, Control, LazyStream, Place, Rest};
 use crate::queue::{Due, Queue};
-use crate::record::{Recorder, digest_of_fact, traced};
+use crate::record::{Recorder, traced};
 use crate::short_queue::ShortQueue;
 use crate::timers::{TimerRef, Timers, Wanted};
 use crate::world::{ClockUse, DiskFault, TailChance, Trap, Watched};

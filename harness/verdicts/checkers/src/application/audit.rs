@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::duration::{self, seconds};
 use wrack_history::fact::Reported;
-use wrack_history::{Anomaly, Conflict, FactRecord, Judgement, Settings};
+use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, Settings};
 
 use crate::phrase::request;
 use crate::support::anomaly::fact_at;
@@ -61,13 +61,13 @@ pub struct Entry {
 pub fn entries(facts: &[FactRecord]) -> BTreeMap<u64, Vec<Entry>> {
     let mut trail = BTreeMap::new();
     for record @ FactRecord { ns, fact, .. } in facts {
-        match Reported::of(fact) {
-            Some(Reported::Audited { operation, entry }) => {
+        match *fact {
+            Fact::Reported(Reported::Audited { operation, entry }) => {
                 trail.entry(entry).or_insert_with(|| {
                     (operation, Entry { written_ns: *ns, purged_ns: None, record: record.clone() })
                 });
             }
-            Some(Reported::Purged(last)) => {
+            Fact::Reported(Reported::Purged(last)) => {
                 trail
                     .range_mut(..=last)
                     .for_each(|(_, (_, one))| _ = one.purged_ns.get_or_insert(*ns));
@@ -106,7 +106,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 missing += 1;
                 let (written, purged) = (seconds(*written_ns), seconds(*ns));
                 let purge = fact_at(evidence.facts, *ns, |record| {
-                    matches!(Reported::of(&record.fact), Some(Reported::Purged(_)))
+                    matches!(record.fact, Fact::Reported(Reported::Purged(_)))
                 });
                 (
                     "Audit entry deleted early",

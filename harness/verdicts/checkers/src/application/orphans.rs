@@ -19,7 +19,7 @@ use wrack_history::duration::{self, seconds};
 use wrack_history::fact::Reported;
 use wrack_history::gate::Unit;
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, Conflict, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
+use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
 
 use crate::explanation::PROOF;
 use crate::support::tally::KeepFirst;
@@ -74,23 +74,25 @@ pub struct Orphan {
 fn read(facts: &[FactRecord]) -> (BTreeMap<SmolStr, Resource>, BTreeMap<SmolStr, u64>) {
     let (mut resources, mut released) = (BTreeMap::new(), BTreeMap::new());
     for record @ FactRecord { ns, fact, .. } in facts {
-        match Reported::of(fact) {
-            Some(Reported::Created { resource, owner, by }) => {
+        match fact {
+            Fact::Reported(Reported::Created { resource, owner, by }) => {
                 let created = Resource {
-                    owner,
-                    by,
+                    owner: owner.clone(),
+                    by: *by,
                     created_ns: *ns,
                     destroyed_ns: u64::MAX,
                     record: record.clone(),
                 };
-                resources.entry(resource).or_insert(created);
+                resources.entry(resource.clone()).or_insert(created);
             }
-            Some(Reported::Destroyed(name)) => {
+            Fact::Reported(Reported::Destroyed(name)) => {
                 resources
-                    .entry(name)
+                    .entry(name.clone())
                     .and_modify(|one| one.destroyed_ns = one.destroyed_ns.min(*ns));
             }
-            Some(Reported::Released(owner)) => _ = released.entry(owner).or_insert(*ns),
+            Fact::Reported(Reported::Released(owner)) => {
+                _ = released.entry(owner.clone()).or_insert(*ns)
+            }
             _ => {}
         }
     }

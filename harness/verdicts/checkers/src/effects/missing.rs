@@ -16,7 +16,7 @@ use wrack_guarantees::sequential::is_acknowledged_change;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::fact::Reported;
 use wrack_history::{
-    Anomaly, Conflict, Exhibit, FactRecord, Judgement, Operation, Settings, SmolStr, Value,
+    Anomaly, Conflict, Exhibit, Fact, FactRecord, Judgement, Operation, Settings, SmolStr, Value,
 };
 
 use super::reporters;
@@ -107,8 +107,8 @@ fn added_by_several(operations: &[Operation]) -> BTreeSet<(&SmolStr, &Value)> {
 
 /// The operations whose events became dead letters, each with the fact that says so.
 fn dead_letters<'a>(evidence: &Evidence<'a>) -> FxHashMap<u64, &'a FactRecord> {
-    let operations = evidence.facts.iter().filter_map(|record| match Reported::of(&record.fact)? {
-        Reported::DeadLettered(operation) => Some((operation, record)),
+    let operations = evidence.facts.iter().filter_map(|record| match record.fact {
+        Fact::Reported(Reported::DeadLettered(operation)) => Some((operation, record)),
         _ => None,
     });
     operations.collect()

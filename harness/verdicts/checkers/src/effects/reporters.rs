@@ -31,7 +31,7 @@ pub(super) fn ambiguity(evidence: &Evidence<'_>) -> Option<String> {
     for record in evidence.facts {
         if matches!(record.fact, Fact::Effect { .. }) {
             reporters.insert(record.node);
-        } else if Reported::of(&record.fact) == Some(Reported::External) {
+        } else if record.fact == Fact::Reported(Reported::External) {
             reporters.insert(record.node);
             external.insert(kind(evidence, record.node));
         }

@@ -76,7 +76,7 @@ pub(crate) fn effects(facts: &[FactRecord]) -> Vec<Effect> {
                     effects[place].undone = holders[place] == 0;
                 }
             }
-            fact @ Fact::Custom { .. } if Reported::of(fact) == Some(Reported::Reset) => {
+            Fact::Reported(Reported::Reset) => {
                 for place in logs.entry(record.node).or_default().cut(0) {
                     holders[place] -= 1;
                     discarded.push(place);

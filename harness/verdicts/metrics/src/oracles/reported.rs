@@ -17,7 +17,10 @@ impl Oracle<'_> {
     }
 
     fn reports(&self) -> impl Iterator<Item = (u64, Reported)> {
-        self.facts.iter().filter_map(|one| Some((one.ns, Reported::of(&one.fact)?)))
+        self.facts.iter().filter_map(|one| match &one.fact {
+            Fact::Reported(report) => Some((one.ns, report.clone())),
+            _ => None,
+        })
     }
 
     pub fn dead_letters(&self) -> BTreeSet<u64> {

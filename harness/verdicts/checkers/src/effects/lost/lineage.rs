@@ -126,7 +126,7 @@ fn is_one_straight_log(evidence: &Evidence<'_>) -> bool {
             Fact::Effect { .. } if *writer.get_or_insert(record.node) != record.node => {
                 return false;
             }
-            fact @ Fact::Custom { .. } if Reported::of(fact) == Some(Reported::Reset) => {
+            Fact::Reported(Reported::Reset) => {
                 return false;
             }
             _ => {}
@@ -165,7 +165,7 @@ impl<'a> Lineage<'a> {
                 Fact::Booted { .. } | Fact::Installed { .. } | Fact::Truncated { .. } => {
                     current.remove(&node);
                 }
-                fact if Reported::of(fact) == Some(Reported::Reset) => {
+                Fact::Reported(Reported::Reset) => {
                     current.insert(node, lineage.begin(node, true));
                 }
                 _ => {}

@@ -33,30 +33,34 @@ impl AcrossNodes {
         if matches!(record.fact, Fact::Crashed) {
             self.claims.retain(|_, claim| claim.node != record.node);
         }
-        let mut clash = |what, earlier: &FactRecord| {
+        let mut clash = |what: &SmolStr, earlier: &FactRecord| {
             census::note_at(record.ns);
             self.clashes += 1;
-            Clash { what, earlier: earlier.clone(), later: record.clone() }
+            Clash { what: what.clone(), earlier: earlier.clone(), later: record.clone() }
         };
-        match Reported::of(&record.fact) {
-            Some(Reported::Claimed(what)) => {
+        match &record.fact {
+            Fact::Reported(Reported::Claimed(what)) => {
                 let earlier = self.claims.entry(what.clone()).or_insert_with(|| record.clone());
                 if earlier.node != record.node {
                     self.two_holders.get_or_insert(clash(what, earlier));
                 }
             }
-            Some(Reported::Unclaimed(what))
-                if self.claims.get(&what).is_some_and(|claim| claim.node == record.node) =>
+            Fact::Reported(Reported::Unclaimed(what))
+                if self.claims.get(what).is_some_and(|claim| claim.node == record.node) =>
             {
-                self.claims.remove(&what);
+                self.claims.remove(what);
             }
-            Some(Reported::Decided(what, value)) => {
+            Fact::Reported(Reported::Decided(what, value)) => {
                 let (first, earlier) = self
                     .decisions
                     .entry(what.clone())
                     .or_insert_with(|| (value.clone(), record.clone()));
-                if *first != value {
-                    self.two_values.get_or_insert((clash(what, earlier), first.clone(), value));
+                if first != value {
+                    self.two_values.get_or_insert((
+                        clash(what, earlier),
+                        first.clone(),
+                        value.clone(),
+                    ));
                 }
             }
             _ => {}
