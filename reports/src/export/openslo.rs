@@ -7,11 +7,11 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
-use wrack_history::Run;
 use wrack_history::duration::{MINUTE, SECOND};
 use wrack_history::setting::percent;
+use wrack_history::{MetricId, Run};
+use wrack_scenario::slo::PERIOD_DAYS;
 use wrack_scenario::slo::selection::Selection;
-use wrack_scenario::slo::{BUDGET_SPENT, DRAIN_TIME, PERIOD_DAYS, TIME_TO_ALERT};
 use wrack_scenario::{Bound, Objective, Slices, objective_names};
 
 use super::metric;
@@ -50,14 +50,14 @@ fn document(
         None => objective.period_days,
     };
     let period = period_days.map(|days| format!("{days}d"));
-    let named_period = period.as_deref().filter(|_| objective.metric == BUDGET_SPENT);
+    let named_period = period.as_deref().filter(|_| objective.metric == MetricId::BudgetSpent);
     let selection = objective.selection.to_string();
-    let what = [Some(objective.metric.as_str()), function, quantile.as_deref(), named_period];
+    let what = [Some(objective.metric.name()), function, quantile.as_deref(), named_period];
     let what = what.into_iter().flatten().chain(selection.split_whitespace()).collect::<Vec<_>>();
     let indicator_name = unique_name(&what.join("-"), names);
     let title = format!("{} {}", what.join(" "), objective.bound);
     let mut annotations = Map::new();
-    annotations.insert("wrack-metric".into(), json!(objective.metric));
+    annotations.insert("wrack-metric".into(), json!(objective.metric.name()));
     if let Some(function) = function {
         annotations.insert("wrack-function".into(), json!(function));
     }
@@ -74,7 +74,7 @@ fn document(
     if matches!(objective.bound, Bound::AtMost(_)) {
         annotations.insert("wrack-unit".into(), json!("s"));
     }
-    if objective.metric == "availability" && objective.bound == Bound::AtLeast(1_000_000) {
+    if objective.metric == MetricId::Availability && objective.bound == Bound::AtLeast(1_000_000) {
         annotations.insert("wrack-target".into(), json!("100%"));
     }
     let method = match objective.slices {
@@ -109,7 +109,7 @@ fn document(
 fn quantile(objective: &Objective) -> Option<String> {
     let share = percent(objective.quantile_per_million);
     let is_time = matches!(objective.bound, Bound::AtMost(_))
-        && !matches!(objective.metric.as_str(), DRAIN_TIME | TIME_TO_ALERT);
+        && !matches!(objective.metric, MetricId::DrainTime | MetricId::TimeToAlert);
     is_time.then(|| format!("p{}", share.trim_end_matches('%')))
 }
 
@@ -141,7 +141,7 @@ fn bound(objective: &Objective) -> Value {
     let ratio = |per_million: u32| f64::from(per_million) / 1e6;
     let target = |per_million| ratio(per_million).min(TARGET_MAX);
     match objective.bound {
-        Bound::AtLeast(share) if objective.metric != "availability" => {
+        Bound::AtLeast(share) if objective.metric != MetricId::Availability => {
             json!({ "op": "gte", "value": ratio(share), "target": TARGET_MAX })
         }
         Bound::AtLeast(share) => {
@@ -177,16 +177,17 @@ fn indicator(run: &Run, objective: &Objective, slo_name: &str) -> Value {
     let chosen = [label("scenario", &run.scenario), label("variant", &run.variant)].join(",");
     let function = objective.function.as_ref();
     let function = function.map(|name| format!(",{}", label("function", name))).unwrap_or_default();
-    match (objective.metric.as_str(), objective.bound) {
-        ("availability", _) if can_query(objective) => {
+    match (objective.metric, objective.bound) {
+        (MetricId::Availability, _) if can_query(objective) => {
             let of = |served: &str| {
                 source(format!("sum({}_total{{{chosen}{function}{served}}})", metric::DUE.name))
             };
             let (good, total) = (of(",served=\"true\""), of(""));
             json!({ "ratioMetric": { "counter": true, "good": good, "total": total } })
         }
-        (name @ ("latency" | "service-time"), _) if can_query(objective) => {
-            let histogram = if name == "latency" { metric::DURATION } else { metric::SERVICE };
+        (name @ (MetricId::Latency | MetricId::ServiceTime), _) if can_query(objective) => {
+            let histogram =
+                if name == MetricId::Latency { metric::DURATION } else { metric::SERVICE };
             let quantile = f64::from(objective.quantile_per_million) / 1e6;
             let buckets = format!("{}_bucket{{{chosen}{function}}}", histogram.name);
             let query = format!("histogram_quantile({quantile}, sum by (le) ({buckets}))");

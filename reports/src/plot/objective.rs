@@ -1,10 +1,10 @@
 //! The chart of an SLO: its metric over time with the target, or a bar if the metric is only one number.
 
+use wrack_history::MetricId;
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::objective_chart::{Curve, Points, Shape};
 use wrack_history::run::Slo;
 use wrack_scenario::metric_of;
-use wrack_scenario::slo::THROUGHPUT;
 
 use super::table::Table;
 use super::time::tick_label;
@@ -96,7 +96,7 @@ fn meaning(slo: &Slo, curve: &Curve) -> String {
     let width_ns = drawn.map(|pair| pair[1].0 - pair[0].0).min();
     let interval = width_ns.map_or("interval".into(), |ns| format!("{} interval", tick_label(ns)));
     match curve.shape {
-        Shape::Intervals if metric_of(&slo.name) == THROUGHPUT => {
+        Shape::Intervals if metric_of(&slo.name) == MetricId::Throughput.name() => {
             format!("requests/s in each {interval}")
         }
         Shape::Intervals if PLOTTED_AT_START.contains(&metric_of(&slo.name)) => {

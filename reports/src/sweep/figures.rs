@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use wrack_history::MetricId;
 use wrack_history::figure::{Amount, Attainment, MetricSummary, Quantiles};
 use wrack_history::gate::Unit;
 use wrack_plain_text::document::{Document, Line};
@@ -54,9 +55,11 @@ fn amount_beside(Amount { number, at_least }: Amount, unit: Unit, limit: Option<
 /// The name of a metric, with its unit if the number does not show it.
 pub(crate) fn heading(metric: &str) -> String {
     let name = text::metric_name(metric);
-    match wrack_scenario::metric_of(metric) {
-        "db-reads" | "retry-amplification" | "write-amplification" => format!("{name} (%)"),
-        wrack_scenario::slo::THROUGHPUT => format!("{name} (requests/s)"),
+    match MetricId::from_name(wrack_scenario::metric_of(metric)) {
+        Some(MetricId::DbReads | MetricId::RetryAmplification | MetricId::WriteAmplification) => {
+            format!("{name} (%)")
+        }
+        Some(MetricId::Throughput) => format!("{name} (requests/s)"),
         _ => name,
     }
 }

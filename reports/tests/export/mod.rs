@@ -11,7 +11,7 @@ use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::duration::SECOND;
 use wrack_history::gate::{Measured, Unit};
 use wrack_history::picture::Series;
-use wrack_history::{Catalogue, Fact, FactRecord, Run, Trace, TraceEvent, TraceKind};
+use wrack_history::{Catalogue, Fact, FactRecord, MetricId, Run, Trace, TraceEvent, TraceKind};
 use wrack_plain_text::gauge::Gauge;
 use wrack_reports::{csv, grafana, openmetrics, openslo, otlp};
 use wrack_scenario::{Bound, Objective, Slices, read_openslo};
@@ -262,7 +262,7 @@ const fn metric(name: &'static str, higher_is_better: bool, kind: ParameterKind)
 fn objectives_are_read_from_openslo_as_they_were_written() {
     let objective = |metric: &str, function: Option<&str>, bound| Objective {
         function: function.map(Into::into),
-        ..Objective::new(metric, bound)
+        ..Objective::new(MetricId::from_name(metric).unwrap(), bound)
     };
     let slices = |good_per_million| {
         let slices = Some(Slices { length_ns: 120_000_000_000, good_per_million });

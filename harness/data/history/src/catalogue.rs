@@ -6,6 +6,7 @@
 
 use smol_str::SmolStr;
 
+use crate::MetricId;
 use crate::metric;
 use crate::setting::{Setting, Settings};
 
@@ -479,6 +480,16 @@ pub struct MetricInfo {
     pub higher_is_better: bool,
     /// Whether its objective is a share or a duration.
     pub kind: ParameterKind,
+}
+
+impl MetricInfo {
+    /// The metric that this entry of a [`Catalogue`] describes.
+    ///
+    /// # Panics
+    /// If no SLO can measure it, as with the metrics that only a gate compares.
+    pub fn id(&self) -> MetricId {
+        MetricId::from_name(self.name).expect("a catalogue lists only the metrics of SLOs")
+    }
 }
 
 /// `n1`, `n2` …: the parameter `nodes` sets their number; without that parameter there are three.

@@ -7,6 +7,7 @@
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
+use crate::named_enum::named_enum;
 use crate::stack::Hit;
 
 /// The fault that restarts members with their command `upgrade`, one after the other. A system file defines it.
@@ -14,84 +15,57 @@ pub const UPGRADE: &str = "upgrade";
 /// The fault during which clients do not send one of the system file's own operations.
 pub const WITHHOLD: &str = "withhold";
 
-macro_rules! fault_kinds {
-    ($($kind:ident = $name:literal,)+) => {
-        /// A built-in fault.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        pub enum FaultKind {
-            $(#[doc = concat!("`", $name, "`")] $kind,)+
-        }
-
-        impl FaultKind {
-            /// Every kind, sorted by name.
-            pub const ALL: &[Self] = &[$(Self::$kind,)+];
-
-            /// Its name in scenario files and results.
-            pub const fn name(self) -> &'static str {
-                match self {
-                    $(Self::$kind => $name,)+
-                }
-            }
-
-            /// The built-in fault with this name, if there is one.
-            pub fn from_name(name: &str) -> Option<Self> {
-                match name {
-                    $($name => Some(Self::$kind),)+
-                    _ => None,
-                }
-            }
-        }
-    };
-}
-
-fault_kinds! {
-    Backup = "backup",
-    Bandwidth = "bandwidth",
-    BitRot = "bit-rot",
-    BusOutage = "bus-outage",
-    Byzantine = "byzantine",
-    ClockStep = "clock-step",
-    ClockUncertainty = "clock-uncertainty",
-    ConnectionReset = "connection-reset",
-    Crash = "crash",
-    Deploy = "deploy",
-    DiskError = "disk-error",
-    DiskFull = "disk-full",
-    DiskLoss = "disk-loss",
-    DnsFailure = "dns-failure",
-    DownstreamFailure = "downstream-failure",
-    Drift = "drift",
-    Duplicate = "duplicate",
-    Eviction = "eviction",
-    ExternalApi = "external-api",
-    Failpoint = "failpoint",
-    GracefulStop = "graceful-stop",
-    GreyLink = "grey-link",
-    HttpFailure = "http-failure",
-    IdlePeriod = "idle-period",
-    Latency = "latency",
-    LoadSurge = "load-surge",
-    Loss = "loss",
-    LostInvalidation = "lost-invalidation",
-    LyingDisk = "lying-disk",
-    MetricDropout = "metric-dropout",
-    MigrationFailure = "migration-failure",
-    Offline = "offline",
-    Partition = "partition",
-    Pause = "pause",
-    PowerFailure = "power-failure",
-    Rebalance = "rebalance",
-    RelayDown = "relay-down",
-    RelayScale = "relay-scale",
-    Reorder = "reorder",
-    Replay = "replay",
-    ReplicaLag = "replica-lag",
-    Restore = "restore",
-    RetentionCut = "retention-cut",
-    SlowDisk = "slow-disk",
-    SlowWorker = "slow-worker",
-    TtlChange = "ttl-change",
-    WatchGap = "watch-gap",
+named_enum! {
+    /// A built-in fault. The variants are sorted by name.
+    pub enum FaultKind {
+        Backup = "backup",
+        Bandwidth = "bandwidth",
+        BitRot = "bit-rot",
+        BusOutage = "bus-outage",
+        Byzantine = "byzantine",
+        ClockStep = "clock-step",
+        ClockUncertainty = "clock-uncertainty",
+        ConnectionReset = "connection-reset",
+        Crash = "crash",
+        Deploy = "deploy",
+        DiskError = "disk-error",
+        DiskFull = "disk-full",
+        DiskLoss = "disk-loss",
+        DnsFailure = "dns-failure",
+        DownstreamFailure = "downstream-failure",
+        Drift = "drift",
+        Duplicate = "duplicate",
+        Eviction = "eviction",
+        ExternalApi = "external-api",
+        Failpoint = "failpoint",
+        GracefulStop = "graceful-stop",
+        GreyLink = "grey-link",
+        HttpFailure = "http-failure",
+        IdlePeriod = "idle-period",
+        Latency = "latency",
+        LoadSurge = "load-surge",
+        Loss = "loss",
+        LostInvalidation = "lost-invalidation",
+        LyingDisk = "lying-disk",
+        MetricDropout = "metric-dropout",
+        MigrationFailure = "migration-failure",
+        Offline = "offline",
+        Partition = "partition",
+        Pause = "pause",
+        PowerFailure = "power-failure",
+        Rebalance = "rebalance",
+        RelayDown = "relay-down",
+        RelayScale = "relay-scale",
+        Reorder = "reorder",
+        Replay = "replay",
+        ReplicaLag = "replica-lag",
+        Restore = "restore",
+        RetentionCut = "retention-cut",
+        SlowDisk = "slow-disk",
+        SlowWorker = "slow-worker",
+        TtlChange = "ttl-change",
+        WatchGap = "watch-gap",
+    }
 }
 
 impl PartialEq<FaultKind> for SmolStr {

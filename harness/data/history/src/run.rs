@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
+use crate::MetricId;
 use crate::account::Account;
 use crate::action::outcome::ActionOutcome;
 use crate::alert::Alert;
@@ -279,7 +280,7 @@ pub struct Pooled {
 
 impl Pooled {
     /// The metric that is pooled.
-    pub const METRIC: &str = "duplicate-effects";
+    pub const METRIC: MetricId = MetricId::DuplicateEffects;
     /// With fewer effects, the measured share is not significant.
     pub const EFFECTS_MIN: u64 = 30_000;
 

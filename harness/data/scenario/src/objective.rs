@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use toml::de::DeTable;
+use wrack_history::MetricId;
 use wrack_history::duration::format as duration;
 use wrack_history::setting::percent;
 
@@ -10,39 +11,39 @@ use crate::findings::Findings;
 use crate::imports::shared::Shared;
 use crate::scenario::Scenario;
 use crate::sections::slo::{METRIC, SECTION, has_quantile};
-use crate::slo::{BUDGET_SPENT, Bound, Objective, PERIOD_DAYS, SLOW_REQUESTS, Slices};
+use crate::slo::{Bound, Objective, PERIOD_DAYS, Slices};
 
 /// The name of the objective that `[alert]` sets.
 pub(crate) const ERROR_BUDGET: &str = "error-budget";
 
 /// Metrics that always have their quantile in the name.
-const WITH_QUANTILE: [&str; 9] = [
-    "convergence",
-    "failover-time",
-    "latency",
-    "propagation",
-    "recovery",
-    "replica-lag",
-    "replica-lag-positions",
-    "service-time",
-    "staleness",
+const WITH_QUANTILE: [MetricId; 9] = [
+    MetricId::Convergence,
+    MetricId::FailoverTime,
+    MetricId::Latency,
+    MetricId::Propagation,
+    MetricId::Recovery,
+    MetricId::ReplicaLag,
+    MetricId::ReplicaLagPositions,
+    MetricId::ServiceTime,
+    MetricId::Staleness,
 ];
 
 impl Objective {
     /// Its name, unless another objective of the scenario has the same: `latency p99 of read`.
     pub fn short_name(&self) -> String {
         let mut name = self.metric.to_string();
-        if WITH_QUANTILE.contains(&self.metric.as_str()) {
+        if WITH_QUANTILE.contains(&self.metric) {
             name += &format!(" {}", self.quantile());
         }
-        let all = matches!(self.metric.as_str(), "latency" | "service-time").then_some("all");
+        let all = matches!(self.metric, MetricId::Latency | MetricId::ServiceTime).then_some("all");
         let all = all.filter(|_| self.selection.place.is_none());
         name.extend(self.function.as_deref().or(all).map(|function| format!(" of {function}")));
         if let Some(Slices { length_ns, good_per_million }) = self.slices {
             name += &format!(" in slices of {}", duration(length_ns));
             name.extend(good_per_million.map(|share| format!(" with {}", percent(share))));
         }
-        if self.metric == BUDGET_SPENT {
+        if self.metric == MetricId::BudgetSpent {
             let days = self.budget.and_then(|budget| budget.period_days);
             name += &format!(" per {}d", days.unwrap_or(PERIOD_DAYS));
         }
@@ -51,7 +52,7 @@ impl Objective {
 
     /// What determines its figure and is not in the short name: `within 1s`, `for 99.9%` or `p50`.
     pub fn terms(&self) -> Option<String> {
-        let relation = if self.metric == SLOW_REQUESTS { "beyond" } else { "within" };
+        let relation = if self.metric == MetricId::SlowRequests { "beyond" } else { "within" };
         let deadline = self.deadline_ns.map(|ns| format!("{relation} {}", duration(ns)));
         let target =
             self.budget.map(|budget| format!("for {}", percent(budget.objective_per_million)));
@@ -60,8 +61,8 @@ impl Objective {
 
     /// Its quantile, if the short name lacks it.
     pub fn unnamed_quantile(&self) -> Option<String> {
-        let is_quantile = matches!(self.bound, Bound::AtMost(_)) && has_quantile(&self.metric);
-        (is_quantile && !WITH_QUANTILE.contains(&self.metric.as_str())).then(|| self.quantile())
+        let is_quantile = matches!(self.bound, Bound::AtMost(_)) && has_quantile(self.metric);
+        (is_quantile && !WITH_QUANTILE.contains(&self.metric)).then(|| self.quantile())
     }
 
     fn quantile(&self) -> String {
@@ -134,7 +135,7 @@ impl Scenario {
         let slo = |(index, objective): (usize, &Objective)| {
             let written = root.get(SECTION.name)?.get_ref().get(index)?;
             let metric = written.get_ref().get(METRIC.name)?.get_ref().as_str()?;
-            (metric == objective.metric).then_some(written)
+            (metric == objective.metric.name()).then_some(written)
         };
         let sections = self.slos.iter().enumerate().map(slo).chain([root.get("alert")]);
         let named = self.objective_names().into_iter().zip(sections);
@@ -177,9 +178,11 @@ pub fn metric_of(name: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use wrack_history::MetricId;
+
     use crate::slo::{Bound, Objective};
 
-    fn objective(metric: &str, quantile_per_million: u32, bound: Bound) -> Objective {
+    fn objective(metric: MetricId, quantile_per_million: u32, bound: Bound) -> Objective {
         Objective { quantile_per_million, ..Objective::new(metric, bound) }
     }
 
@@ -189,10 +192,10 @@ mod tests {
 
     #[test]
     fn a_name_is_as_long_as_it_must_be_to_differ_from_the_others() {
-        let lag = |quantile, ns| objective("event-lag", quantile, Bound::AtMost(ns));
+        let lag = |quantile, ns| objective(MetricId::EventLag, quantile, Bound::AtMost(ns));
         let within = |ns| Objective {
             deadline_ns: Some(ns),
-            ..objective("reconciliation", 990_000, Bound::AtLeast(500_000))
+            ..objective(MetricId::Reconciliation, 990_000, Bound::AtLeast(500_000))
         };
         check(&[lag(500_000, 1), within(1)], &["event-lag", "reconciliation"]);
         check(&[within(1), within(2)], &["reconciliation within 1ns", "reconciliation within 2ns"]);
@@ -200,7 +203,7 @@ mod tests {
             &[lag(500_000, 1), lag(999_000, 1), lag(999_000, 2)],
             &["event-lag p50", "event-lag p99.9 (at most 1ns)", "event-lag p99.9 (at most 2ns)"],
         );
-        let latency = || objective("latency", 990_000, Bound::AtMost(1));
+        let latency = || objective(MetricId::Latency, 990_000, Bound::AtMost(1));
         check(
             &[latency(), latency()],
             &["latency p99 of all (at most 1ns) #1", "latency p99 of all (at most 1ns) #2"],

@@ -4,19 +4,11 @@ pub mod place;
 pub mod selection;
 mod terms;
 
-use wrack_history::SmolStr;
+use wrack_history::{MetricId, SmolStr};
 
 use self::selection::Selection;
 use crate::sections::slo::P99;
 
-/// The metric whose limit is a rate.
-pub const THROUGHPUT: &str = "throughput";
-/// The metric for the share of a period's error budget that a run spent.
-pub const BUDGET_SPENT: &str = "budget-spent";
-/// The metric for the time until the first page.
-pub const TIME_TO_ALERT: &str = "time-to-alert";
-/// The metric for the time until a backlog is gone.
-pub const DRAIN_TIME: &str = "drain-time";
 /// The period of an error budget, unless the scenario states one.
 pub const PERIOD_DAYS: u32 = 30;
 /// The periods that an error budget can have.
@@ -27,29 +19,24 @@ pub(crate) fn days_in(period: &str) -> Option<u32> {
     period.strip_suffix('d')?.parse().ok()
 }
 
-/// The metric that counts what is completed before a deadline.
-pub const BY_DEADLINE: &str = "reconciliation";
-/// The metric that counts the requests which were not served before a deadline.
-pub const SLOW_REQUESTS: &str = "slow-requests";
-
 /// Whether an SLO on this metric needs a deadline.
-pub(crate) fn has_deadline(metric: &str) -> bool {
-    matches!(metric, BY_DEADLINE | SLOW_REQUESTS)
+pub(crate) fn has_deadline(metric: MetricId) -> bool {
+    matches!(metric, MetricId::Reconciliation | MetricId::SlowRequests)
 }
 
 /// Whether an SLO on this metric can have a deadline.
-pub(crate) fn accepts_deadline(metric: &str) -> bool {
-    has_deadline(metric) || metric == "recovery"
+pub(crate) fn accepts_deadline(metric: MetricId) -> bool {
+    has_deadline(metric) || metric == MetricId::Recovery
 }
 
 /// A service level objective.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Objective {
-    /// The metric: `write-success`, `availability`, `latency` …
-    pub metric: SmolStr,
+    /// What it measures.
+    pub metric: MetricId,
     /// The function to measure; all functions if absent.
     pub function: Option<SmolStr>,
-    /// For [`BY_DEADLINE`] and [`SLOW_REQUESTS`]: the deadline after the start, in nanoseconds. For `recovery`: the
+    /// For `reconciliation` and `slow-requests`: the deadline after the start, in nanoseconds. For `recovery`: the
     /// longest latency that counts as recovered.
     pub deadline_ns: Option<u64>,
     /// For durations that a run measures many times: the quantile, in millionths.
@@ -60,9 +47,9 @@ pub struct Objective {
     pub slices: Option<Slices>,
     /// The clients and the time to measure.
     pub selection: Selection,
-    /// For `availability` and [`BUDGET_SPENT`]: the period of the error budget, if the SLO states one.
+    /// For `availability` and `budget-spent`: the period of the error budget, if the SLO states one.
     pub period_days: Option<u32>,
-    /// For [`BUDGET_SPENT`] and [`TIME_TO_ALERT`]: the error budget that they refer to.
+    /// For `budget-spent` and `time-to-alert`: the error budget that they refer to.
     pub budget: Option<Alerting>,
     /// What its OpenSLO document says beyond the other fields, if it comes from one.
     pub imported: Option<Imported>,
@@ -72,9 +59,9 @@ pub struct Objective {
 
 impl Objective {
     /// An SLO on the whole run, at p99 if the metric has a quantile.
-    pub fn new(metric: &str, bound: Bound) -> Self {
+    pub fn new(metric: MetricId, bound: Bound) -> Self {
         Self {
-            metric: metric.into(),
+            metric,
             function: None,
             deadline_ns: None,
             quantile_per_million: P99,
@@ -97,7 +84,7 @@ impl Objective {
     pub fn implied_budget(&self) -> Option<Alerting> {
         let Bound::AtLeast(objective_per_million @ ..1_000_000) = self.bound else { return None };
         let is_plain = self.slices.is_none() && !self.selection.is_timed();
-        (self.metric == "availability" && is_plain).then_some(Alerting {
+        (self.metric == MetricId::Availability && is_plain).then_some(Alerting {
             period_days: self.period_days,
             ..Alerting::new(objective_per_million)
         })

@@ -9,6 +9,7 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
+use wrack_history::MetricId;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::event::{Event, EventKind};
 use wrack_history::fault::ResolvedFault;
@@ -162,8 +163,12 @@ fn add_details(recording: &mut Recording, faults: &[ResolvedFault]) {
     wrack_store::faults::add_words(&mut recording.history, faults);
 }
 
-const LAG_METRICS: [&str; 4] =
-    ["drain-time", "propagation", "replica-lag", "replica-lag-positions"];
+const LAG_METRICS: [MetricId; 4] = [
+    MetricId::DrainTime,
+    MetricId::Propagation,
+    MetricId::ReplicaLag,
+    MetricId::ReplicaLagPositions,
+];
 /// The report of a longer run shows the lag of followers only if an SLO asks for it.
 pub(crate) const LAG_CHART_OPERATIONS_MAX: usize = 100_000;
 
@@ -199,7 +204,7 @@ pub fn prepare(request: &RunRequest<'_>, ClientSet { names, clients, .. }: Clien
         nemesis.borrow_mut().adapt_to_design();
     }
     // The lag of followers comes from facts about their logs, which are too many to keep in every run.
-    let measures_lag = scenario.slos.iter().any(|slo| LAG_METRICS.contains(&slo.metric.as_str()))
+    let measures_lag = scenario.slos.iter().any(|slo| LAG_METRICS.contains(&slo.metric))
         || (sampling.is_some() && operations <= LAG_CHART_OPERATIONS_MAX);
     let start = Start {
         config: EngineConfig {

@@ -10,7 +10,7 @@ use wrack_history::gameday::Standing;
 use wrack_history::gate::Unit;
 use wrack_history::run::{ChartData, RESULT_FORMAT, Run, Slo};
 use wrack_history::slo_terms::SloTerms;
-use wrack_history::{Fact, FactRecord, Judgement, Seed, SmolStr, shell};
+use wrack_history::{Fact, FactRecord, Judgement, MetricId, Seed, SmolStr, shell};
 use wrack_scenario::{Expectation, Objective};
 use wrack_sim::TraceLevel;
 use wrack_sim::driver::{Doubt, Refusal};
@@ -194,7 +194,8 @@ fn measure(request: &RunRequest<'_>, run: &mut Run) {
 /// Wrack stalls the threads of real programs to find races, which can be the reason for a missed latency SLO.
 fn mention_stalls(objectives: &[Objective], slos: &mut [Slo]) {
     for (objective, slo) in objectives.iter().zip(slos) {
-        if slo.met == Some(false) && matches!(objective.metric.as_str(), "latency" | "service-time")
+        if slo.met == Some(false)
+            && matches!(objective.metric, MetricId::Latency | MetricId::ServiceTime)
         {
             slo.observed += "; this includes thread stalls that Wrack injected to find races";
         }

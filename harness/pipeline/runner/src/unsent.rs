@@ -92,7 +92,7 @@ fn judge_limit(scenario: &Scenario, run: &mut Run) {
     if misses_fault {
         // The error budget comes after the SLOs of the scenario.
         let is_of_requests = |index: usize| {
-            scenario.slos.get(index).is_none_or(|slo| keys_of(&slo.metric).contains(&"function"))
+            scenario.slos.get(index).is_none_or(|slo| keys_of(slo.metric).contains(&"function"))
         };
         for (_, slo) in run.slos.iter_mut().enumerate().filter(|(index, _)| is_of_requests(*index))
         {

@@ -9,7 +9,6 @@
 
 use std::ops::Range;
 
-use wrack_history::Run;
 use wrack_history::alert::Alert;
 use wrack_history::condition::ALERT_EVERY_NS;
 use wrack_history::duration::{SECOND, every};
@@ -18,6 +17,7 @@ use wrack_history::picture::{Budget, Burn};
 use wrack_history::run::Slo;
 use wrack_history::served::due;
 use wrack_history::setting::percent;
+use wrack_history::{MetricId, Run};
 use wrack_plain_text::text::share_used;
 use wrack_scenario::{Alerting, Scenario};
 
@@ -78,7 +78,7 @@ const PAIRS: [Pair; 4] = [
 pub fn judge(scenario: &Scenario, run: &Run) -> (Option<Slo>, Vec<Alert>) {
     let Some(alerting) = &scenario.alert else { return (None, Vec::new()) };
     let traffic = Traffic::from_run(run, alerting);
-    let slo = clients::qualified(traffic.budget(), NAME, run);
+    let slo = clients::qualified(traffic.budget(), MetricId::Availability, run);
     let alerts = match slo.met {
         Some(_) => PAIRS.iter().map(|pair| traffic.alert(pair, run)).collect(),
         None => Vec::new(),
@@ -168,7 +168,7 @@ pub fn budget_after(
 
 fn budget_of(traffic: &Traffic<'_>, declared: bool, run: &Run, step_ns: u64) -> Option<Budget> {
     let alerting = traffic.alerting;
-    if traffic.total() < alerting.events_min || clients::is_unknown(NAME, run) {
+    if traffic.total() < alerting.events_min || clients::is_unknown(MetricId::Availability, run) {
         return None;
     }
     let step_ns = step_ns.div_ceil(traffic.step_ns).max(1) * traffic.step_ns;

@@ -6,7 +6,7 @@ use wrack_history::answer::TIMEOUT;
 use wrack_history::call_graph::{CallError, CallGraph, CallLog, CallSample};
 use wrack_history::served::{Demand, Patience};
 use wrack_history::sort::OrderBy;
-use wrack_history::{Details, History, Moment, Operation, Outcome, Run, SmolStr, Value};
+use wrack_history::{Details, History, MetricId, Moment, Operation, Outcome, Run, SmolStr, Value};
 use wrack_scenario::slo::place::Place;
 
 /// Whether the calls into this place are the requests of users, which the history has.
@@ -16,7 +16,7 @@ pub(super) fn are_from_users(graph: &CallGraph, place: &Place) -> bool {
 }
 
 /// A run with one operation for each selected call; `None` if there was no such call.
-pub(super) fn as_run(run: &Run, graph: &CallGraph, place: &Place, metric: &str) -> Option<Run> {
+pub(super) fn as_run(run: &Run, graph: &CallGraph, place: &Place, metric: MetricId) -> Option<Run> {
     let name = |part: usize| &graph.parts[part].name;
     let is_selected = |log: &&CallLog| match place {
         Place::Part(callee) => name(log.to) == callee,
@@ -25,7 +25,7 @@ pub(super) fn as_run(run: &Run, graph: &CallGraph, place: &Place, metric: &str) 
     let logs = graph.calls.iter().filter(is_selected);
     let mut calls = Vec::from_iter(logs.flat_map(|log| &log.samples).copied());
     calls.order_by(|call| call.start_ns);
-    if metric == "retry-amplification" {
+    if metric == MetricId::RetryAmplification {
         calls = by_origin(&calls);
     }
     if calls.is_empty() {

@@ -5,32 +5,30 @@ use std::collections::BTreeMap;
 use wrack_history::duration::MILLISECOND;
 use wrack_history::run::Slo;
 use wrack_history::served::{self, Backlog, Demand, Due, Pacing, due, time_without_service};
-use wrack_history::{Run, Value, answer};
+use wrack_history::{MetricId, Run, Value, answer};
 use wrack_plain_text::traffic::{too_fast, without_service};
-use wrack_scenario::slo::{BUDGET_SPENT, SLOW_REQUESTS, THROUGHPUT, TIME_TO_ALERT};
 use wrack_scenario::{Objective, Slices};
 
 use super::{Fold, Observed, Samples, Spans, counts};
 
 /// The metrics that depend on when operations were due.
-const FROM_DUE: [&str; 8] = [
-    BUDGET_SPENT,
-    SLOW_REQUESTS,
-    THROUGHPUT,
-    TIME_TO_ALERT,
-    "availability",
-    "error-budget",
-    "latency",
-    "write-success",
+const FROM_DUE: [MetricId; 7] = [
+    MetricId::BudgetSpent,
+    MetricId::SlowRequests,
+    MetricId::Throughput,
+    MetricId::TimeToAlert,
+    MetricId::Availability,
+    MetricId::Latency,
+    MetricId::WriteSuccess,
 ];
 
 /// Whether a metric would measure the clients of the run, and not the system.
-pub(super) fn is_unknown(metric: &str, run: &Run) -> bool {
+pub(super) fn is_unknown(metric: MetricId, run: &Run) -> bool {
     FROM_DUE.contains(&metric) && Demand::pacing_of(run) == Some(Pacing::TooFast)
 }
 
 /// Says what an objective over this metric cannot show, and withdraws a "met" that would be in vain.
-pub(super) fn qualified(slo: Slo, metric: &str, run: &Run) -> Slo {
+pub(super) fn qualified(slo: Slo, metric: MetricId, run: &Run) -> Slo {
     match (Demand::pacing_of(run), FROM_DUE.contains(&metric)) {
         (Some(Pacing::TooFast), true) => {
             Slo { met: None, measured: None, observed: too_fast(run).into(), ..slo }
@@ -66,9 +64,11 @@ pub(super) fn doubt_closed_pace(slo: Slo, run: &Run) -> Slo {
 
 /// Whether an SLO weighs requests, and not time.
 pub(super) fn needs_open_pace(objective: &Objective) -> bool {
-    match objective.metric.as_str() {
-        "availability" => objective.slices.is_none() || objective.selection.window_ns.is_some(),
-        THROUGHPUT | TIME_TO_ALERT => false,
+    match objective.metric {
+        MetricId::Availability => {
+            objective.slices.is_none() || objective.selection.window_ns.is_some()
+        }
+        MetricId::Throughput | MetricId::TimeToAlert => false,
         metric => FROM_DUE.contains(&metric),
     }
 }

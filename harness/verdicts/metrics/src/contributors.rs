@@ -3,7 +3,7 @@
 use std::cell::LazyCell;
 
 use wrack_history::served::{Due, Latencies, due};
-use wrack_history::{Fact, FactRecord, NodeIndex};
+use wrack_history::{Fact, FactRecord, MetricId, NodeIndex};
 use wrack_scenario::Objective;
 
 use super::profile::{BadRequest, Flow, LateChange, Profile};
@@ -44,14 +44,14 @@ impl MetricSources<'_> {
     /// Good ones from outside the SLO's time span are included, because they show what is normal.
     pub fn contributors(&self, objective: &Objective, limit: u64) -> Vec<Contributor> {
         let mut all = self.narrowed(objective, |sources| {
-            let mut all = match Profile::of(&objective.metric) {
+            let mut all = match Profile::of(objective.metric) {
                 _ if sources.lacks.is_some() => Vec::new(),
-                Some(Profile::Requests(bad)) => {
+                Profile::Requests(bad) => {
                     let limit_ns = objective.deadline_ns.unwrap_or(limit);
                     self.requests(sources, objective.function.as_deref(), bad, limit_ns)
                 }
-                Some(Profile::Changes(flow, late)) => {
-                    let delays = sources.flow(flow, &objective.metric);
+                Profile::Changes(flow, late) => {
+                    let delays = sources.flow(flow, objective.metric);
                     sources.changes(&delays, late, objective.deadline_ns.unwrap_or(limit))
                 }
                 _ => Vec::new(),
@@ -140,18 +140,18 @@ impl MetricSources<'_> {
         requests.filter(is_selected).filter_map(|request| contributor(&request)).collect()
     }
 
-    fn flow(&self, flow: Flow, metric: &str) -> Vec<Delay> {
-        let metrics: &[&str] = match flow {
+    fn flow(&self, flow: Flow, metric: MetricId) -> Vec<Delay> {
+        let metrics: &[MetricId] = match flow {
             Flow::DeadLetters => return self.dead_letters(),
             Flow::Own => &[metric],
-            Flow::Events => &["event-lag"],
+            Flow::Events => &[MetricId::EventLag],
             // The readers of an architecture do not wait for its queues.
-            Flow::Any if metric != "staleness" || self.run.call_graph.is_none() => {
-                &["reconciliation", "replica-lag-positions", "convergence"]
+            Flow::Any if metric != MetricId::Staleness || self.run.call_graph.is_none() => {
+                &[MetricId::Reconciliation, MetricId::ReplicaLagPositions, MetricId::Convergence]
             }
-            Flow::Replication | Flow::Any => &["replica-lag-positions"],
+            Flow::Replication | Flow::Any => &[MetricId::ReplicaLagPositions],
         };
-        let mut all = metrics.iter().map(|metric| self.delays(metric));
+        let mut all = metrics.iter().map(|metric| self.delays(*metric));
         all.find(|delays| !delays.is_empty()).unwrap_or_default()
     }
 

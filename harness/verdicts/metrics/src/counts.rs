@@ -2,7 +2,7 @@
 
 use wrack_checkers::{AUDITED, LOST_WRITES, UNVERIFIED_WRITES};
 use wrack_history::catalogue::NamedDoc;
-use wrack_history::fact::Reported;
+use wrack_history::fact::{Incident, Reported};
 use wrack_history::{Fact, FactRecord, Judgement, Run, Verdict};
 use wrack_plain_text::text::counted;
 
@@ -61,18 +61,22 @@ pub(super) fn audited(run: &Run) -> Observed {
     })
 }
 
-/// The times of the incidents that this metric counts.
-pub(super) fn times(facts: &[FactRecord], metric: &str) -> impl Iterator<Item = u64> {
+/// The times of the incidents of this kind.
+pub(super) fn times(facts: &[FactRecord], incident: Incident) -> impl Iterator<Item = u64> {
     facts.iter().filter_map(move |record| match record.fact {
-        Fact::Reported(Reported::Counted(one)) if one.metric() == metric => Some(record.ns),
+        Fact::Reported(Reported::Counted(one)) if one == incident => Some(record.ns),
         _ => None,
     })
 }
 
 /// Their number.
-pub(super) fn incidents(facts: &[FactRecord], declared: &[NamedDoc], metric: &str) -> Observed {
-    match times(facts, metric).count() as u64 {
-        0 if declared.iter().all(|fact| fact.name != metric) => {
+pub(super) fn incidents(
+    facts: &[FactRecord],
+    declared: &[NamedDoc],
+    incident: Incident,
+) -> Observed {
+    match times(facts, incident).count() as u64 {
+        0 if declared.iter().all(|fact| fact.name != incident.metric()) => {
             Observed::Nothing("the design does not report them")
         }
         number => Observed::Number(number),

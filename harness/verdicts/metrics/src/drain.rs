@@ -1,10 +1,10 @@
 //! The time that consumers need to catch up after a fault, while new events keep arriving.
 
-use wrack_history::Run;
 use wrack_history::action::is_action_id;
 use wrack_history::duration::SECOND;
 use wrack_history::quantile::at_quantile;
 use wrack_history::sort::OrderBy;
+use wrack_history::{MetricId, Run};
 use wrack_plain_text::text::counted;
 use wrack_scenario::Objective;
 use wrack_scenario::slo::selection::{Faults, TimeSpan};
@@ -58,7 +58,8 @@ pub(super) fn after_faults(objective: &Objective, sources: &MetricSources<'_>) -
 
 /// The changes for copies or the events of queues, or else the writes for replicas.
 fn events(sources: &MetricSources<'_>) -> Vec<Delay> {
-    let metrics = ["reconciliation", "replica-lag", "convergence"].into_iter();
+    let metrics =
+        [MetricId::Reconciliation, MetricId::ReplicaLag, MetricId::Convergence].into_iter();
     metrics.map(|metric| sources.delays(metric)).find(|all| !all.is_empty()).unwrap_or_default()
 }
 

@@ -4,7 +4,7 @@ use wrack_history::catalogue::DesignInfo;
 use wrack_history::figure::{Amount, Figure};
 use wrack_history::gate::Measured;
 use wrack_history::served::{Demand, Pacing};
-use wrack_history::{Fact, Run};
+use wrack_history::{Fact, MetricId, Run};
 use wrack_scenario::slo::place::Measures;
 use wrack_scenario::{Bound, Objective, Scenario};
 
@@ -14,21 +14,21 @@ const P50: u32 = 500_000;
 const P99: u32 = 990_000;
 
 /// The metrics that are kept without an objective, with their quantiles.
-const USUAL: [(&str, u32); 14] = [
-    ("availability", P99),
-    ("latency", P50),
-    ("latency", P99),
-    ("staleness", P99),
-    ("event-lag", P99),
-    ("backlog", P99),
-    ("peak-backlog", P99),
-    ("failover-time", P99),
-    ("recovery", P99),
-    ("service-time", P99),
-    ("replica-lag", P99),
-    ("convergence", P99),
-    ("dual-belief", P99),
-    ("retry-amplification", P99),
+const USUAL: [(MetricId, u32); 14] = [
+    (MetricId::Availability, P99),
+    (MetricId::Latency, P50),
+    (MetricId::Latency, P99),
+    (MetricId::Staleness, P99),
+    (MetricId::EventLag, P99),
+    (MetricId::Backlog, P99),
+    (MetricId::PeakBacklog, P99),
+    (MetricId::FailoverTime, P99),
+    (MetricId::Recovery, P99),
+    (MetricId::ServiceTime, P99),
+    (MetricId::ReplicaLag, P99),
+    (MetricId::Convergence, P99),
+    (MetricId::DualBelief, P99),
+    (MetricId::RetryAmplification, P99),
 ];
 
 /// The names of the usual metrics, in the order in which they are shown.
@@ -47,7 +47,7 @@ pub fn of_run(scenario: &Scenario, design: &DesignInfo, run: &Run) -> Vec<Figure
         let objective = scenario.slos.get(index).filter(|_| slo.met != Some(true));
         let at_least = objective.is_some_and(|one| {
             // Only the runner can judge these again, so the judgement of the whole run decides.
-            if matches!(one.metric.as_str(), "lost-writes" | "staleness") {
+            if matches!(one.metric, MetricId::LostWrites | MetricId::Staleness) {
                 return is_bound(&observe(one, run, &sources));
             }
             is_bound(&sources.narrowed(one, |sources| sources.measure(one)).observed)
@@ -56,11 +56,10 @@ pub fn of_run(scenario: &Scenario, design: &DesignInfo, run: &Run) -> Vec<Figure
     });
     let declared = scenario.slos.iter().filter(|_| !run.slos.is_empty());
     let declared = Vec::from_iter(declared.map(Objective::short_name));
-    let others =
-        usual().chain(of_endpoints(scenario)).filter(|one| is_meaningful(&one.metric, run));
+    let others = usual().chain(of_endpoints(scenario)).filter(|one| is_meaningful(one.metric, run));
     let others = observe_each(others, &sources, |one| !declared.contains(&one.short_name()));
     let others = others.into_iter().filter_map(|(objective, observed)| {
-        let measured = observed.measured(objective.metric == "availability")?;
+        let measured = observed.measured(objective.metric == MetricId::Availability)?;
         Some(figure(&objective.short_name(), measured, is_bound(&observed)))
     });
     judged.chain(others).collect()
@@ -68,7 +67,7 @@ pub fn of_run(scenario: &Scenario, design: &DesignInfo, run: &Run) -> Vec<Figure
 
 /// Whether a run can have a figure with this name without an SLO. In an architecture, it can name an endpoint or a part.
 pub fn is_usual(name: &str) -> bool {
-    USUAL.iter().any(|(metric, _)| *metric == wrack_scenario::metric_of(name))
+    USUAL.iter().any(|(metric, _)| metric.name() == wrack_scenario::metric_of(name))
 }
 
 /// Measures the wanted objectives without a selection. In an architecture, a metric of facts has a value for each part.
@@ -86,7 +85,7 @@ pub(crate) fn observe_each(
         }
     };
     for objective in objectives {
-        match sources.whole_architecture().map(|_| Measures::of(&objective.metric)) {
+        match sources.whole_architecture().map(|_| Measures::of(objective.metric)) {
             None | Some(Measures::Users | Measures::Requests | Measures::Workers) => {
                 add(objective, sources);
             }
@@ -108,7 +107,7 @@ pub(crate) fn observe_each(
 fn of_endpoints(scenario: &Scenario) -> impl Iterator<Item = Objective> {
     let architecture = scenario.architecture.iter().filter(|it| it.endpoints.len() > 1);
     architecture.flat_map(|it| &it.endpoints).flat_map(|endpoint| {
-        ["availability", "latency"].map(|metric| Objective {
+        [MetricId::Availability, MetricId::Latency].map(|metric| Objective {
             function: Some(endpoint.name.clone()),
             ..without_limit(metric, P99)
         })
@@ -120,19 +119,19 @@ fn usual() -> impl Iterator<Item = Objective> {
 }
 
 /// An objective that only says what to measure.
-pub(crate) fn without_limit(metric: &str, quantile_per_million: u32) -> Objective {
+pub(crate) fn without_limit(metric: MetricId, quantile_per_million: u32) -> Objective {
     Objective { quantile_per_million, ..Objective::new(metric, Bound::AtMostCount(0)) }
 }
 
-fn is_meaningful(metric: &str, run: &Run) -> bool {
+fn is_meaningful(metric: MetricId, run: &Run) -> bool {
     match metric {
         // Clients that wait for their answers hide an outage.
-        "availability" | "latency" => {
+        MetricId::Availability | MetricId::Latency => {
             !matches!(Demand::pacing_of(run), Some(Pacing::Closed | Pacing::TooFast))
         }
-        "failover-time" => clients::writes(run).next().is_some(),
+        MetricId::FailoverTime => clients::writes(run).next().is_some(),
         // Following events through their queues takes time, even if there are none.
-        "backlog" | "peak-backlog" => {
+        MetricId::Backlog | MetricId::PeakBacklog => {
             run.facts.iter().any(|record| matches!(record.fact, Fact::Queued { .. }))
         }
         _ => true,

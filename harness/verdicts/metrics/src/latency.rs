@@ -146,6 +146,7 @@ fn waits(run: &Run, objective: &Objective, errors: Errors) -> impl Iterator<Item
 
 #[cfg(test)]
 mod tests {
+    use wrack_history::MetricId;
     use wrack_history::Outcome::{self, Fail, Info, Ok};
     use wrack_history::Run;
     use wrack_history::duration::{MILLISECOND, SECOND};
@@ -165,7 +166,8 @@ mod tests {
             operation.complete.ns = ms * MILLISECOND;
             run.history.operations.extend((0..count).map(|_| operation.clone()));
         }
-        let mut objective = Objective::new("latency", Bound::AtMost(limit_ms * MILLISECOND));
+        let mut objective =
+            Objective::new(MetricId::Latency, Bound::AtMost(limit_ms * MILLISECOND));
         objective.quantile_per_million = 900_000;
         crate::slo(&objective, &MetricSources::new(&run, &[])).met
     }

@@ -6,14 +6,13 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use wrack_checkers::UNCERTAIN_SUMS;
-use wrack_history::capacity::{QUEUE_LENGTH, UTILISATION};
 use wrack_history::catalogue::{DesignInfo, NamedDoc};
+use wrack_history::fact::Incident;
 use wrack_history::picture::Metric;
 use wrack_history::run::{Pooled, Slo};
 use wrack_history::served::due;
-use wrack_history::{Fact, FactRecord, Judgement, NodeIndex, Operation, Run, Verdict};
+use wrack_history::{Fact, FactRecord, Judgement, MetricId, NodeIndex, Operation, Run, Verdict};
 use wrack_plain_text::text::share_used;
-use wrack_scenario::slo::{BUDGET_SPENT, DRAIN_TIME, SLOW_REQUESTS, THROUGHPUT, TIME_TO_ALERT};
 use wrack_scenario::{Bound, Objective, Scenario, metric_of};
 
 pub use self::ages::oldest_ages;
@@ -107,10 +106,10 @@ pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
         if run.call_graph.is_some() {
             return names.any(|name| name == objective.short_name());
         }
-        names.any(|name| metric_of(name) == objective.metric)
+        names.any(|name| metric_of(name) == objective.metric.name())
     };
-    let known = ALL.iter().filter(|info| !clients::is_unknown(info.name, run));
-    let all = known.map(|info| figures::without_limit(info.name, 990_000));
+    let known = MetricId::ALL.iter().filter(|metric| !clients::is_unknown(**metric, run));
+    let all = known.map(|metric| figures::without_limit(*metric, 990_000));
     figures::observe_each(all, &sources, |objective| !is_judged(objective))
         .into_iter()
         .filter_map(|(objective, observed)| {
@@ -176,7 +175,7 @@ impl<'a> MetricSources<'a> {
     }
 
     /// The samples of a metric of lag or backlog; none for other metrics.
-    pub fn delays(&self, metric: &str) -> Vec<Delay> {
+    pub fn delays(&self, metric: MetricId) -> Vec<Delay> {
         if self.whole_architecture().is_some() {
             return self.of_each_part().iter().flat_map(|(_, part)| part.delays(metric)).collect();
         }
@@ -184,22 +183,26 @@ impl<'a> MetricSources<'a> {
         let has_queues =
             || self.facts.iter().any(|record| matches!(record.fact, Fact::Queued { .. }));
         let mut delays = match metric {
-            "event-lag" | "reconciliation" | "reconciler-backlog" if has_copies() => {
+            MetricId::EventLag | MetricId::Reconciliation | MetricId::ReconcilerBacklog
+                if has_copies() =>
+            {
                 self.copies().to_each()
             }
-            "event-lag" if !has_queues() => Vec::new(),
-            "event-lag" => self.queues().arrived.clone(),
-            "event-lag-as-seen" if !self.queues().as_seen.is_empty() => {
-                let unseen = self.delays("event-lag").into_iter().filter(|one| one.to_ns.is_none());
+            MetricId::EventLag if !has_queues() => Vec::new(),
+            MetricId::EventLag => self.queues().arrived.clone(),
+            MetricId::EventLagAsSeen if !self.queues().as_seen.is_empty() => {
+                let unseen =
+                    self.delays(MetricId::EventLag).into_iter().filter(|one| one.to_ns.is_none());
                 unseen.chain(self.queues().as_seen.iter().copied()).collect()
             }
-            "backlog" | "backlog-age" | "peak-backlog" | "reconciliation" => {
-                self.queues().consumed.clone()
-            }
-            "replica-lag" if has_copies() => self.copies().ages(),
-            "replica-lag" | "replica-lag-positions" => self.followers().to_each(),
-            "propagation" => self.followers().to_all(),
-            "convergence" => convergence::delays(self.run, self.facts),
+            MetricId::Backlog
+            | MetricId::BacklogAge
+            | MetricId::PeakBacklog
+            | MetricId::Reconciliation => self.queues().consumed.clone(),
+            MetricId::ReplicaLag if has_copies() => self.copies().ages(),
+            MetricId::ReplicaLag | MetricId::ReplicaLagPositions => self.followers().to_each(),
+            MetricId::Propagation => self.followers().to_all(),
+            MetricId::Convergence => convergence::delays(self.run, self.facts),
             _ => Vec::new(),
         };
         if self.nodes.is_some() {
@@ -239,56 +242,70 @@ fn observe(objective: &Objective, run: &Run, sources: &MetricSources<'_>) -> Obs
         return Observed::Nothing(why);
     }
     let quantile = f64::from(objective.quantile_per_million) / 1_000_000.0;
-    match objective.metric.as_str() {
-        "staleness" if run.call_graph.is_some() => age_of_reads(objective, sources),
-        "duplicate-effects" if objective.selection.place.is_some() => counts::duplicates(run),
-        SLOW_REQUESTS => match objective.deadline_ns {
+    let incidents = |incident| counts::incidents(sources.facts, sources.declared, incident);
+    match objective.metric {
+        MetricId::Staleness if run.call_graph.is_some() => age_of_reads(objective, sources),
+        MetricId::DuplicateEffects if objective.selection.place.is_some() => {
+            counts::duplicates(run)
+        }
+        MetricId::SlowRequests => match objective.deadline_ns {
             Some(ns) => Observed::of_events(clients::slow_requests(run, ns)),
             None => Observed::Nothing("it needs a `deadline`"),
         },
-        "write-success" => clients::write_success(run, objective),
-        THROUGHPUT => clients::throughput(run),
-        DRAIN_TIME => drain::observe(objective, sources),
-        BUDGET_SPENT => budget::observe(run, objective),
-        TIME_TO_ALERT => {
+        MetricId::WriteSuccess => clients::write_success(run, objective),
+        MetricId::Throughput => clients::throughput(run),
+        MetricId::DrainTime => drain::observe(objective, sources),
+        MetricId::BudgetSpent => budget::observe(run, objective),
+        MetricId::TimeToAlert => {
             objective.budget.map_or(budget::NO_TARGET, |budget| alerts::time_to_page(run, &budget))
         }
-        UTILISATION => usage::utilisation(sources),
-        QUEUE_LENGTH => usage::queue_length(sources),
-        "staleness" => staleness(objective, run),
-        "backlog" | "backlog-age" | "convergence" | "event-lag" | "event-lag-as-seen"
-        | "peak-backlog" | "propagation" | "reconciliation" | "replica-lag" => {
-            of_delays(objective, sources, quantile)
-        }
-        "dead-letters" => sources.queues().dead_letters(sources.declared),
-        "duplicate-effects" => sources.queues().duplicates(),
-        "cache-hits" => hit_ratio(sources.caches()),
-        "replica-lag-positions" => sources.followers().behind(objective.quantile_per_million),
-        "reconciler-backlog" => sources.copies().backlog(run.phases.quiet_end_ns),
-        "audit-completeness" => counts::audited(run),
-        "availability" => match objective.slices {
+        MetricId::Utilisation => usage::utilisation(sources),
+        MetricId::QueueLength => usage::queue_length(sources),
+        MetricId::Staleness => staleness(objective, run),
+        MetricId::Backlog
+        | MetricId::BacklogAge
+        | MetricId::Convergence
+        | MetricId::EventLag
+        | MetricId::EventLagAsSeen
+        | MetricId::PeakBacklog
+        | MetricId::Propagation
+        | MetricId::Reconciliation
+        | MetricId::ReplicaLag => of_delays(objective, sources, quantile),
+        MetricId::DeadLetters => sources.queues().dead_letters(sources.declared),
+        MetricId::DuplicateEffects => sources.queues().duplicates(),
+        MetricId::CacheHits => hit_ratio(sources.caches()),
+        MetricId::ReplicaLagPositions => sources.followers().behind(objective.quantile_per_million),
+        MetricId::ReconcilerBacklog => sources.copies().backlog(run.phases.quiet_end_ns),
+        MetricId::AuditCompleteness => counts::audited(run),
+        MetricId::Availability => match objective.slices {
             None => clients::availability(run, objective.function.as_deref()),
             Some(slices) => clients::good_time(run, slices),
         },
-        "conflicts" => conflicts::rejected(sources.facts),
-        "db-reads" => database_reads(sources.caches()),
-        "dual-belief" => sources.leaders().dual_belief(),
-        "failover-time" => recovery::failover(run, objective),
-        "latency" => latency::observe(run, objective),
-        "leader-churn" => sources.leaders().churn(),
-        "leaderless" => sources.leaders().leaderless(),
-        "lost-writes" => counts::lost_writes(run),
-        "orphans" => counts::examined(run, "ORPH", wrack_checkers::ORPHANS),
-        "recovery" => recovery::recovery(run, objective),
-        "retry-amplification" => attempts(run, objective),
-        "service-time" => clients::service_time(run, objective.function.as_deref(), quantile),
-        "settling-time" => settling::longest(&run.events, objective.bound),
-        "siblings" => siblings(run),
-        "silent-drops" => silent_drops(run),
-        "stale-hits" => stale_hits(sources.caches()),
-        "write-amplification" => writes(run),
-        "unauthorised-access" => counts::examined(run, "AUTHZ", wrack_checkers::UNAUTHORISED),
-        other => counts::incidents(sources.facts, sources.declared, other),
+        MetricId::Conflicts => conflicts::rejected(sources.facts),
+        MetricId::DbReads => database_reads(sources.caches()),
+        MetricId::DualBelief => sources.leaders().dual_belief(),
+        MetricId::FailoverTime => recovery::failover(run, objective),
+        MetricId::Latency => latency::observe(run, objective),
+        MetricId::LeaderChurn => sources.leaders().churn(),
+        MetricId::Leaderless => sources.leaders().leaderless(),
+        MetricId::LostWrites => counts::lost_writes(run),
+        MetricId::Orphans => counts::examined(run, "ORPH", wrack_checkers::ORPHANS),
+        MetricId::Recovery => recovery::recovery(run, objective),
+        MetricId::RetryAmplification => attempts(run, objective),
+        MetricId::ServiceTime => {
+            clients::service_time(run, objective.function.as_deref(), quantile)
+        }
+        MetricId::SettlingTime => settling::longest(&run.events, objective.bound),
+        MetricId::Siblings => siblings(run),
+        MetricId::SilentDrops => silent_drops(run),
+        MetricId::StaleHits => stale_hits(sources.caches()),
+        MetricId::WriteAmplification => writes(run),
+        MetricId::UnauthorisedAccess => {
+            counts::examined(run, "AUTHZ", wrack_checkers::UNAUTHORISED)
+        }
+        MetricId::ColdStarts => incidents(Incident::ColdStart),
+        MetricId::FailedMigrations => incidents(Incident::FailedMigration),
+        MetricId::RegionConflicts => incidents(Incident::RegionConflict),
     }
 }
 
@@ -317,7 +334,7 @@ fn slo(objective: &Objective, sources: &MetricSources<'_>) -> Slo {
             if objective.selection.window_ns.is_some() { "worst window" } else { "measured" };
         slo = clients::remark(slo, &format!("{what} {time}"));
     }
-    clients::qualified(with_context(slo, objective, sources.run), &objective.metric, sources.run)
+    clients::qualified(with_context(slo, objective, sources.run), objective.metric, sources.run)
 }
 
 /// Adds what a reader needs to interpret the value, and withdraws a "met" that would mislead.
@@ -332,21 +349,21 @@ fn with_context(mut slo: Slo, objective: &Objective, run: &Run) -> Slo {
     if clients::needs_open_pace(objective) {
         slo = clients::doubt_closed_pace(slo, run);
     }
-    match (objective.metric.as_str(), &objective.selection.span) {
-        ("availability", None) => clients::with_start_up(slo, run),
-        ("latency", None) => latency::with_errors(slo, run, objective, &Spans::always()),
-        ("latency", Some(span)) => match Spans::of(run, Some(span)) {
+    match (objective.metric, &objective.selection.span) {
+        (MetricId::Availability, None) => clients::with_start_up(slo, run),
+        (MetricId::Latency, None) => latency::with_errors(slo, run, objective, &Spans::always()),
+        (MetricId::Latency, Some(span)) => match Spans::of(run, Some(span)) {
             Ok(spans) => latency::with_errors(slo, run, objective, &spans),
             Err(_) => slo,
         },
-        ("write-success", _) => clients::with_losses(slo, run, objective),
+        (MetricId::WriteSuccess, _) => clients::with_losses(slo, run, objective),
         _ => slo,
     }
 }
 
 /// The measurement that is judged over all seeds together, if the metric has one.
 fn pooled(objective: &Objective, observed: &Observed) -> Option<Pooled> {
-    match (objective.metric.as_str(), objective.bound, observed) {
+    match (objective.metric, objective.bound, observed) {
         // Only one SLO can be judged over all seeds, and an architecture can have one for each part.
         _ if objective.selection.place.is_some() => None,
         (Pooled::METRIC, Bound::AtMostShare(most), Observed::Share { part, whole }) => {
@@ -391,7 +408,7 @@ fn age_of_reads(objective: &Objective, sources: &MetricSources<'_>) -> Observed 
 }
 
 fn of_delays(objective: &Objective, sources: &MetricSources<'_>, quantile: f64) -> Observed {
-    let metric = objective.metric.as_str();
+    let metric = objective.metric;
     let measure = |all: &[Delay]| measure_delays(objective, sources.run, all, quantile);
     let all = sources.delays(metric);
     if all.is_empty() {
@@ -399,9 +416,9 @@ fn of_delays(objective: &Objective, sources: &MetricSources<'_>, quantile: f64) 
             return observed;
         }
         return match metric {
-            "convergence" => Observed::Nothing("no replica reported its updates"),
-            "event-lag-as-seen" => Observed::Nothing("no node reported the lag of its events"),
-            "propagation" | "replica-lag" => copies::NO_COPY,
+            MetricId::Convergence => Observed::Nothing("no replica reported its updates"),
+            MetricId::EventLagAsSeen => Observed::Nothing("no node reported the lag of its events"),
+            MetricId::Propagation | MetricId::ReplicaLag => copies::NO_COPY,
             _ => Observed::Nothing("nothing was queued"),
         };
     }
@@ -409,15 +426,15 @@ fn of_delays(objective: &Objective, sources: &MetricSources<'_>, quantile: f64) 
 }
 
 fn measure_delays(objective: &Objective, run: &Run, all: &[Delay], quantile: f64) -> Observed {
-    let (metric, phases) = (objective.metric.as_str(), run.phases);
+    let (metric, phases) = (objective.metric, run.phases);
     match (metric, objective.deadline_ns) {
-        ("backlog", _) => delays::left_over(all, phases.quiet_end_ns),
-        ("peak-backlog", _) => delays::peak(all),
-        ("reconciliation", None) => Observed::Nothing("it needs a `deadline`"),
-        ("reconciliation", Some(ns)) => delays::in_time(all, phases.end_ns, ns),
+        (MetricId::Backlog, _) => delays::left_over(all, phases.quiet_end_ns),
+        (MetricId::PeakBacklog, _) => delays::peak(all),
+        (MetricId::Reconciliation, None) => Observed::Nothing("it needs a `deadline`"),
+        (MetricId::Reconciliation, Some(ns)) => delays::in_time(all, phases.end_ns, ns),
         _ => match delays::at_quantile(all, phases.end_ns, quantile) {
             // Flags and configurations change too rarely for a minimum of events.
-            Observed::Time { ns, events } if metric == "propagation" => {
+            Observed::Time { ns, events } if metric == MetricId::Propagation => {
                 Observed::Span { ns, beside: format!("{events} changes") }
             }
             observed => observed,
@@ -500,12 +517,12 @@ mod tests {
 
     #[test]
     fn duplicates_are_judged_with_at_least_thirty_thousand_effects() {
-        let at_most = |metric: &str, whole| {
+        let at_most = |metric: MetricId, whole| {
             let objective = Objective::new(metric, Bound::AtMostShare(1_000));
             pooled(&objective, &Observed::Share { part: 0, whole }).map(|pooled| pooled.met())
         };
-        assert_eq!(at_most("duplicate-effects", Pooled::EFFECTS_MIN - 1), Some(None));
-        assert_eq!(at_most("duplicate-effects", Pooled::EFFECTS_MIN), Some(Some(true)));
-        assert_eq!(at_most("stale-hits", 100), None);
+        assert_eq!(at_most(MetricId::DuplicateEffects, Pooled::EFFECTS_MIN - 1), Some(None));
+        assert_eq!(at_most(MetricId::DuplicateEffects, Pooled::EFFECTS_MIN), Some(Some(true)));
+        assert_eq!(at_most(MetricId::StaleHits, 100), None);
     }
 }

@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::answer::{DECLINED_ON_RETRY, TIMEOUT};
 use wrack_history::duration::MILLISECOND;
-use wrack_history::{Fact, FactRecord, NodeIndex, Operation, Outcome, Run, SmolStr, Value};
+use wrack_history::{
+    Fact, FactRecord, MetricId, NodeIndex, Operation, Outcome, Run, SmolStr, Value,
+};
 use wrack_sim::client::ClientPlan;
 
 /// The default `timeout` of clients.
@@ -74,36 +76,38 @@ fn is_before(one: &Operation, other: &Operation) -> bool {
 
 impl Oracle<'_> {
     /// The number that the metric must have; `None` if the run has no data for it.
-    fn number(&self, metric: &str) -> Option<u64> {
+    fn number(&self, metric: MetricId) -> Option<u64> {
         let all = &self.run.history.operations;
         let ok = || all.iter().filter(|one| one.is_ok());
         let reads = facts!(self, _one @ Fact::CacheRead { hit, .. } => *hit);
         let hits = reads.iter().filter(|hit| **hit).count();
         match metric {
-            "availability" => self.served(|_| true, 0),
-            "backlog" => self.backlog(),
-            "peak-backlog" => self.peak_backlog(),
-            "backlog-age" => self.waited(self.queued().into_iter().map(|(_, ns, done)| (ns, done))),
-            "cache-hits" => share(hits, reads.len()),
-            "conflicts" => self.conflicts(),
-            "convergence" => self.convergence(),
-            "db-reads" => per_hundred((reads.len() - hits) as u64, reads.len()),
-            "dual-belief" => self.time_with_leaders(|count| count > 1),
-            "duplicate-effects" => self.duplicates(),
-            "event-lag" => self.waited(self.events()),
-            "event-lag-as-seen" => self.event_lag_as_seen(),
-            "latency" => self.latency(),
-            "service-time" => {
+            MetricId::Availability => self.served(|_| true, 0),
+            MetricId::Backlog => self.backlog(),
+            MetricId::PeakBacklog => self.peak_backlog(),
+            MetricId::BacklogAge => {
+                self.waited(self.queued().into_iter().map(|(_, ns, done)| (ns, done)))
+            }
+            MetricId::CacheHits => share(hits, reads.len()),
+            MetricId::Conflicts => self.conflicts(),
+            MetricId::Convergence => self.convergence(),
+            MetricId::DbReads => per_hundred((reads.len() - hits) as u64, reads.len()),
+            MetricId::DualBelief => self.time_with_leaders(|count| count > 1),
+            MetricId::DuplicateEffects => self.duplicates(),
+            MetricId::EventLag => self.waited(self.events()),
+            MetricId::EventLagAsSeen => self.event_lag_as_seen(),
+            MetricId::Latency => self.latency(),
+            MetricId::ServiceTime => {
                 let ok = self.planned().filter(|(.., one)| one.is_ok());
                 self.at(ok.map(|(.., one)| one.complete.ns - one.invoke.ns))
             }
-            "leader-churn" => (self.terms().len() as u64).checked_sub(1),
-            "leaderless" => self.time_with_leaders(|count| count == 0),
-            "reconciler-backlog" => self.reconciler_backlog(),
-            "reconciliation" => self.reconciliation(),
-            "replica-lag" => self.replica_lag(),
-            "replica-lag-positions" => self.replica_lag_positions(),
-            "retry-amplification" => {
+            MetricId::LeaderChurn => (self.terms().len() as u64).checked_sub(1),
+            MetricId::Leaderless => self.time_with_leaders(|count| count == 0),
+            MetricId::ReconcilerBacklog => self.reconciler_backlog(),
+            MetricId::Reconciliation => self.reconciliation(),
+            MetricId::ReplicaLag => self.replica_lag(),
+            MetricId::ReplicaLagPositions => self.replica_lag_positions(),
+            MetricId::RetryAmplification => {
                 let attempts = |one: &Operation| {
                     one.details.as_ref().and_then(|one| one.attempts).unwrap_or(1)
                 };
@@ -111,26 +115,30 @@ impl Oracle<'_> {
                     || all.iter().filter(|one| one.invoke.ns <= self.run.phases.quiet_end_ns);
                 per_hundred(started().map(attempts).sum::<u32>().into(), started().count())
             }
-            "siblings" => self.siblings(),
-            "silent-drops" => {
+            MetricId::Siblings => self.siblings(),
+            MetricId::SilentDrops => {
                 self.is_causal().then(|| (self.lost(false).len() - self.lost(true).len()) as u64)
             }
-            "stale-hits" => share(self.stale_hits(), hits),
-            "staleness" => self.staleness(),
-            "write-amplification" => {
+            MetricId::StaleHits => share(self.stale_hits(), hits),
+            MetricId::Staleness => self.staleness(),
+            MetricId::WriteAmplification => {
                 per_hundred(self.run.writes, ok().filter(|one| changes(one)).count())
                     .filter(|_| self.run.writes > 0)
             }
-            "write-success" => self.write_success(),
-            "audit-completeness" => self.audit_completeness(),
-            "dead-letters" => Some(self.dead_letters().len() as u64).filter(|count| *count > 0),
-            "cold-starts" | "failed-migrations" | "region-conflicts" => self.incidents(metric),
-            "lost-writes" => self.is_decided("LOST").then(|| self.lost_writes() as u64),
-            "orphans" => self.orphans(),
-            "propagation" => self.propagation(),
-            "unauthorised-access" => self.unauthorised(),
+            MetricId::WriteSuccess => self.write_success(),
+            MetricId::AuditCompleteness => self.audit_completeness(),
+            MetricId::DeadLetters => {
+                Some(self.dead_letters().len() as u64).filter(|count| *count > 0)
+            }
+            MetricId::ColdStarts | MetricId::FailedMigrations | MetricId::RegionConflicts => {
+                self.incidents(metric)
+            }
+            MetricId::LostWrites => self.is_decided("LOST").then(|| self.lost_writes() as u64),
+            MetricId::Orphans => self.orphans(),
+            MetricId::Propagation => self.propagation(),
+            MetricId::UnauthorisedAccess => self.unauthorised(),
             // Only running systems have it.
-            "settling-time" => None,
+            MetricId::SettlingTime => None,
             other => panic!("the metric {other} has no oracle"),
         }
     }

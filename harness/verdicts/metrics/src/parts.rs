@@ -22,9 +22,9 @@ impl<'a> MetricSources<'a> {
         let Some(graph) = self.run.call_graph.as_deref() else {
             return work(&lacking("a stored result does not have the measurements of parts"));
         };
-        match Measures::of(&objective.metric) {
+        match Measures::of(objective.metric) {
             Measures::Requests if calls::are_from_users(graph, place) => work(self),
-            Measures::Requests => match calls::as_run(self.run, graph, place, &objective.metric) {
+            Measures::Requests => match calls::as_run(self.run, graph, place, objective.metric) {
                 Some(run) => work(&MetricSources::new(&run, &[])),
                 None => work(&lacking("no such call was made")),
             },
@@ -43,7 +43,7 @@ impl<'a> MetricSources<'a> {
                     return work(&lacking("the run has no such part"));
                 };
                 let mut sources = self.of_part(graph, part);
-                if Measures::of(&objective.metric) == Measures::Workers {
+                if Measures::of(objective.metric) == Measures::Workers {
                     let nodes = graph.parts[part].nodes.clone();
                     sources.nodes = Some(BTreeSet::from_iter(nodes.filter(|it| self.selects(*it))));
                 }

@@ -1,6 +1,6 @@
 //! What kind of thing each metric measures. That decides how a missed SLO is explained.
 
-use super::catalogue::DEFINITIONS;
+use wrack_history::MetricId;
 
 /// What a metric measures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,8 +85,52 @@ pub enum LateChange {
 }
 
 impl Profile {
-    /// The profile of the metric with this name.
-    pub fn of(metric: &str) -> Option<Self> {
-        DEFINITIONS.iter().find(|(_, info)| info.name == metric).map(|(profile, _)| *profile)
+    /// The profile of a metric.
+    pub fn of(metric: MetricId) -> Self {
+        match metric {
+            MetricId::FailoverTime | MetricId::Throughput => Self::Requests(BadRequest::Disrupted),
+            MetricId::Recovery => Self::Requests(BadRequest::DisruptedAfterFaults),
+            MetricId::Availability | MetricId::BudgetSpent => Self::Requests(BadRequest::Failed),
+            MetricId::WriteSuccess => Self::Requests(BadRequest::FailedWrite),
+            MetricId::SlowRequests => Self::Requests(BadRequest::Overdue),
+            MetricId::RetryAmplification => Self::Requests(BadRequest::Retried),
+            MetricId::Latency => Self::Requests(BadRequest::Slow),
+            MetricId::ServiceTime => Self::Requests(BadRequest::SlowButServed),
+            MetricId::SettlingTime => Self::Changes(Flow::Any, LateChange::LeftOver),
+            MetricId::Staleness => Self::Changes(Flow::Any, LateChange::OverLimit),
+            MetricId::DrainTime => Self::Changes(Flow::Any, LateChange::Slowest),
+            MetricId::DeadLetters => Self::Changes(Flow::DeadLetters, LateChange::Slowest),
+            MetricId::EventLagAsSeen => Self::Changes(Flow::Events, LateChange::OverLimit),
+            MetricId::ReconcilerBacklog | MetricId::Backlog => {
+                Self::Changes(Flow::Own, LateChange::LeftOver)
+            }
+            MetricId::Reconciliation
+            | MetricId::EventLag
+            | MetricId::BacklogAge
+            | MetricId::Convergence
+            | MetricId::Propagation => Self::Changes(Flow::Own, LateChange::OverLimit),
+            MetricId::PeakBacklog => Self::Changes(Flow::Own, LateChange::Slowest),
+            MetricId::ReplicaLag => Self::Changes(Flow::Replication, LateChange::OverLimit),
+            MetricId::ReplicaLagPositions => Self::Changes(Flow::Replication, LateChange::Slowest),
+            MetricId::TimeToAlert => Self::Alerting,
+            MetricId::CacheHits | MetricId::DbReads => Self::CacheMisses,
+            MetricId::WriteAmplification => Self::DiskWrites,
+            MetricId::SilentDrops => Self::DroppedWrites,
+            MetricId::ColdStarts
+            | MetricId::Conflicts
+            | MetricId::FailedMigrations
+            | MetricId::RegionConflicts => Self::Incidents,
+            MetricId::LeaderChurn => Self::LeaderChanges,
+            MetricId::Leaderless => Self::Leaderless,
+            MetricId::LostWrites => Self::LostWrites,
+            MetricId::Siblings => Self::Siblings,
+            MetricId::StaleHits => Self::StaleHits,
+            MetricId::DualBelief => Self::TwoLeaders,
+            MetricId::AuditCompleteness => Self::Violations("AUD"),
+            MetricId::UnauthorisedAccess => Self::Violations("AUTHZ"),
+            MetricId::DuplicateEffects => Self::Violations("DUP"),
+            MetricId::Orphans => Self::Violations("ORPH"),
+            MetricId::QueueLength | MetricId::Utilisation => Self::Workers,
+        }
     }
 }

@@ -6,7 +6,7 @@ use wrack_history::fact::is_exclusive;
 use wrack_history::quantile::at_quantile;
 use wrack_history::run::{EXTERNAL, VIRTUAL};
 use wrack_history::served::{Ending, Service, longest_recovery};
-use wrack_history::{Fact, Operation, Run};
+use wrack_history::{Fact, MetricId, Operation, Run};
 use wrack_plain_text::text::counted;
 use wrack_scenario::{Bound, Objective};
 
@@ -89,7 +89,7 @@ fn can_fail_over(run: &Run) -> bool {
 
 /// The service of the operations that an SLO selects. Failover time is about writes, unless it names a function.
 fn service<'a>(run: &'a Run, objective: &Objective) -> Service<'a> {
-    let is_about_writes = objective.metric == "failover-time";
+    let is_about_writes = objective.metric == MetricId::FailoverTime;
     let service = Service::of_run(run, |one: &Operation| match &objective.function {
         Some(function) => one.function == *function,
         None => !(is_about_writes && run.functions.only_reads(one)),

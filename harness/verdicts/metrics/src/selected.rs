@@ -5,11 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use wrack_history::capacity::{QUEUE_LENGTH, UTILISATION};
-use wrack_history::{NodeIndex, Run, SmolStr};
+use wrack_history::{MetricId, NodeIndex, Run, SmolStr};
 use wrack_plain_text::text::counted;
 use wrack_scenario::slo::selection::measures_requests;
-use wrack_scenario::slo::{BUDGET_SPENT, DRAIN_TIME};
 use wrack_scenario::{Bound, Objective};
 
 use super::observed::EVENTS_MIN;
@@ -57,13 +55,15 @@ impl MetricSources<'_> {
             return region.at(place, objective, work);
         }
         // These metrics select their function themselves, which saves the copy.
-        let filters_itself =
-            matches!(objective.metric.as_str(), "latency" | "service-time" | "staleness");
+        let filters_itself = matches!(
+            objective.metric,
+            MetricId::Latency | MetricId::ServiceTime | MetricId::Staleness
+        );
         let function = objective.function.as_ref().filter(|_| !filters_itself);
         if function.is_none() && members.is_none() {
             return work(self);
         }
-        if !measures_requests(&objective.metric) {
+        if !measures_requests(objective.metric) {
             return work(&MetricSources {
                 nodes: members,
                 ..MetricSources::new(self.run, self.facts)
@@ -79,7 +79,7 @@ impl MetricSources<'_> {
             run.history.operations.retain(|operation| {
                 let client = operation.client(self.run.clients) as usize;
                 // The selected clients' reads are compared with everybody's writes, and with the final reads.
-                let is_reference = objective.metric == "staleness"
+                let is_reference = objective.metric == MetricId::Staleness
                     && (client >= workload || !self.run.functions.only_reads(operation));
                 is_reference || members.contains(&((servers + client) as NodeIndex))
             });
@@ -98,7 +98,7 @@ impl MetricSources<'_> {
             Err(why) => return Measurement::new(Observed::Unselected(why), objective),
         };
         // If the checker can only give a lower bound, the same goes for any part of its samples.
-        if objective.metric == "staleness"
+        if objective.metric == MetricId::Staleness
             && let Observed::Unfinished { beside, .. } = whole
             && let Observed::Time { ns, events } = found.observed
         {
@@ -115,12 +115,12 @@ impl MetricSources<'_> {
             return Err("the window is longer than the selected time span");
         }
         let measure = |samples: Samples| in_time(samples.within(&spans), &spans, objective);
-        match objective.metric.as_str() {
-            "latency" => {
+        match objective.metric {
+            MetricId::Latency => {
                 let [usual, strict] = latency::both_ways(self.run, objective).map(measure);
                 Ok(unless_missed(usual, strict))
             }
-            UTILISATION => {
+            MetricId::Utilisation => {
                 if window_ns.is_some_and(|ns| usage::nodes(self).any(|node| ns < node.interval_ns))
                 {
                     return Err(
@@ -141,10 +141,10 @@ const NO_SAMPLES: &str = "the selection contains no samples";
 
 /// Whether the SLO's value is computed from some of its metric's samples.
 fn selects_samples(objective: &Objective) -> bool {
-    match objective.metric.as_str() {
+    match objective.metric {
         // These metrics apply their time span themselves.
-        BUDGET_SPENT | DRAIN_TIME => false,
-        "staleness" => objective.selection.is_timed() || objective.selection.has_members(),
+        MetricId::BudgetSpent | MetricId::DrainTime => false,
+        MetricId::Staleness => objective.selection.is_timed() || objective.selection.has_members(),
         _ => objective.selection.is_timed(),
     }
 }
@@ -209,21 +209,21 @@ fn fold(samples: &Samples, spans: &Spans, objective: &Objective) -> Observed {
     let beside = counted(events, "events");
     let waits = || samples.waits().map(|(_, wait)| wait);
     let quantile = f64::from(objective.quantile_per_million) / 1_000_000.0;
-    match (objective.metric.as_str(), samples.fold, objective.bound) {
+    match (objective.metric, samples.fold, objective.bound) {
         (_, Fold::Rate, _) => Observed::Rate { events, ns: spans.length_ns() },
         (_, Fold::Total, Bound::AtMost(_)) => {
             Observed::Span { ns: value, beside: "in total".into() }
         }
         (_, Fold::Total | Fold::Level, _) => Observed::Number(value),
         _ if events == 0 => Observed::Unselected(NO_SAMPLES),
-        (QUEUE_LENGTH, ..) => Observed::Number(value),
-        (UTILISATION, ..) => {
+        (MetricId::QueueLength, ..) => Observed::Number(value),
+        (MetricId::Utilisation, ..) => {
             Observed::Ratio { per_million: value, beside: "busiest node".into(), events: None }
         }
-        ("latency", ..) => latency::of_waits(waits, quantile),
+        (MetricId::Latency, ..) => latency::of_waits(waits, quantile),
         // A histogram would count 0 as 1 ns, and miss a limit of 0.
-        ("staleness", ..) if value == 0 => Observed::Time { ns: 0, events },
-        ("propagation", ..) if waits().all(|wait| wait.is_over) => {
+        (MetricId::Staleness, ..) if value == 0 => Observed::Time { ns: 0, events },
+        (MetricId::Propagation, ..) if waits().all(|wait| wait.is_over) => {
             Observed::Span { ns: value, beside: counted(events, "changes") }
         }
         (_, _, Bound::AtMost(_)) => Observed::of_waits(waits(), quantile),

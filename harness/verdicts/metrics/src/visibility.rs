@@ -6,18 +6,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::run::{EXTERNAL, VIRTUAL};
-use wrack_history::{History, Operation, Run};
+use wrack_history::{History, MetricId, Operation, Run};
 use wrack_scenario::Objective;
 
 use super::{Delay, Observed};
 
-const METRICS: [&str; 4] = ["backlog", "backlog-age", "event-lag", "peak-backlog"];
+const METRICS: [MetricId; 4] =
+    [MetricId::Backlog, MetricId::BacklogAge, MetricId::EventLag, MetricId::PeakBacklog];
 pub(super) const RARE_READS: &str = "reads were too rare to show when the changes arrived; raise `read` in `workload.mix`, or use fewer keys";
 const LOWER: &str = "reads were too rare for an exact value";
 const UPPER: &str = "an upper bound: reads were too rare for an exact value";
 
 /// Whether the run is that of a real system, which shows this metric only through its reads.
-pub fn is_derived_from_reads(metric: &str, run: &Run) -> bool {
+pub fn is_derived_from_reads(metric: MetricId, run: &Run) -> bool {
     [EXTERNAL, VIRTUAL].contains(&run.engine.as_str()) && METRICS.contains(&metric)
 }
 
@@ -27,7 +28,7 @@ pub(super) fn observe(
     run: &Run,
     measure: impl Fn(&[Delay]) -> Observed,
 ) -> Option<Observed> {
-    if !is_derived_from_reads(&objective.metric, run) {
+    if !is_derived_from_reads(objective.metric, run) {
         return None;
     }
     let (shortest, longest): (Vec<_>, Vec<_>) = bounds(&run.history).into_iter().unzip();

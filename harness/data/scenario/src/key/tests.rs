@@ -4,13 +4,13 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use wrack_history::MetricId;
 use wrack_history::action::ActionKind;
 use wrack_history::catalogue::{Catalogue, MetricInfo, ParameterKind};
 
 use crate::form::{self, Form};
 use crate::key::Key;
 use crate::sections::{ROOT, action, comparison, fault, regression, slo, swarm, system, variants};
-use crate::slo::BUDGET_SPENT;
 use crate::{Remarks, Scenario, target, testing};
 
 /// Together with the example of the reference page, these files have every table, and give every
@@ -77,13 +77,14 @@ pub(crate) fn note_request(table: &str, key: &'static str) {
 type KeySet = BTreeSet<(&'static str, &'static str)>;
 
 fn catalogue() -> Catalogue {
-    let mut catalogue = testing::catalogue();
-    catalogue.metrics.push(&MetricInfo {
-        name: BUDGET_SPENT,
+    const BUDGET_SPENT: &MetricInfo = &MetricInfo {
+        name: MetricId::BudgetSpent.name(),
         doc: "",
         higher_is_better: false,
         kind: ParameterKind::PerMillion,
-    });
+    };
+    let mut catalogue = testing::catalogue();
+    catalogue.metrics.push(BUDGET_SPENT);
     catalogue
 }
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use serde_saphyr::Spanned;
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
-use wrack_history::{Catalogue, duration};
+use wrack_history::{Catalogue, MetricId, duration};
 
 use super::documents::{Document, Spec, Target, V1ALPHA, Window, span};
 use super::indicator::{Indicator, Unclear};
@@ -16,8 +16,7 @@ use crate::sections::slo::{P99, metric};
 use crate::slo::place::Place;
 use crate::slo::selection::{Selection, TimeSpan, keys_of};
 use crate::slo::{
-    Alerting, BUDGET_SPENT, Bound, Imported, Objective, PERIODS, Slices, THROUGHPUT,
-    accepts_deadline, days_in, has_deadline,
+    Alerting, Bound, Imported, Objective, PERIODS, Slices, accepts_deadline, days_in, has_deadline,
 };
 use crate::suggestion::unknown;
 
@@ -44,7 +43,9 @@ impl Reading<'_> {
         let function = self.annotation("wrack-function").map(|one| one.value.as_str().into());
         let share = self.share(&target.value)?;
         let (bound, quantile) = match (info.kind, info.higher_is_better) {
-            _ if info.name == THROUGHPUT => (Bound::AtLeastRate(self.rate(target)?), None),
+            _ if info.id() == MetricId::Throughput => {
+                (Bound::AtLeastRate(self.rate(target)?), None)
+            }
             (ParameterKind::PerMillion, true) => {
                 let has_share = share.is_some() && found.is_some_and(|one| one.indicator.is_ratio);
                 let least = target
@@ -73,7 +74,7 @@ impl Reading<'_> {
             }
         };
         let mut objective = Objective {
-            metric: info.name.into(),
+            metric: info.id(),
             function,
             deadline_ns: self.deadline(info, target)?,
             quantile_per_million: quantile.unwrap_or(P99),
@@ -86,7 +87,7 @@ impl Reading<'_> {
             imported: None,
         };
         objective.imported = self.imported(&objective, found);
-        if objective.implied_budget().is_some() || info.name == BUDGET_SPENT {
+        if objective.implied_budget().is_some() || info.id() == MetricId::BudgetSpent {
             objective.period_days = self.period_days();
         }
         Ok(objective)
@@ -98,8 +99,9 @@ impl Reading<'_> {
             return None;
         }
         let ignored = self.annotation("wrack-ignore-labels").map_or("", |labels| &labels.value);
-        let is_of_requests = keys_of(&objective.metric).contains(&"function");
-        let has_function = objective.function.is_some() || objective.metric == "write-success";
+        let is_of_requests = keys_of(objective.metric).contains(&"function");
+        let has_function =
+            objective.function.is_some() || objective.metric == MetricId::WriteSuccess;
         let has_clients =
             objective.selection.region.is_some() || !objective.selection.clients.is_empty();
         let is_ignored =
@@ -114,7 +116,7 @@ impl Reading<'_> {
             _ if is_ignored(selector) => false,
             Subject::Region => !has_clients,
             Subject::Instance => true,
-            Subject::Outcome(_) => objective.metric == "latency",
+            Subject::Outcome(_) => objective.metric == MetricId::Latency,
             Subject::Operation => is_of_requests && !has_function,
             _ => is_of_requests && !has_function && !has_clients,
         };
@@ -222,7 +224,7 @@ impl Reading<'_> {
                 return Err(unknown("budgeting method", other, place, &known));
             }
         };
-        if info.name != "availability" {
+        if info.id() != MetricId::Availability {
             let title = format!("`{}` cannot be judged by slices of time", info.name);
             return Err(ParseError::new(place, title, "use `Occurrences`"));
         }
@@ -261,8 +263,8 @@ impl Reading<'_> {
         info: &MetricInfo,
         target: &Spanned<Target>,
     ) -> Result<Option<u64>, ParseError> {
-        let deadline = self.annotation("wrack-deadline").filter(|_| accepts_deadline(info.name));
-        if deadline.is_none() && !has_deadline(info.name) {
+        let deadline = self.annotation("wrack-deadline").filter(|_| accepts_deadline(info.id()));
+        if deadline.is_none() && !has_deadline(info.id()) {
             return Ok(None);
         }
         let deadline = deadline.ok_or_else(|| self.lacks(target, "wrack-deadline"))?;

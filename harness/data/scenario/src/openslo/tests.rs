@@ -1,5 +1,7 @@
 //! OpenSLO files, and the objectives or mistakes that they give.
 
+use wrack_history::MetricId;
+
 use super::read;
 use crate::openslo::import;
 use crate::slo::{Bound, Imported, Objective};
@@ -57,13 +59,13 @@ fn a_ratio_is_availability_and_annotations_name_the_metric_of_a_threshold() {
     let availability = Objective {
         period_days: Some(28),
         imported: named("checkout-availability"),
-        ..Objective::new("availability", Bound::AtLeast(999_000))
+        ..Objective::new(MetricId::Availability, Bound::AtLeast(999_000))
     };
     let latency = Objective {
         function: Some("read".into()),
         quantile_per_million: 950_000,
         imported: named("checkout-latency"),
-        ..Objective::new("latency", Bound::AtMost(250_000_000))
+        ..Objective::new(MetricId::Latency, Bound::AtMost(250_000_000))
     };
     assert_eq!(read("slos.yaml", &text, &catalogue()).unwrap(), [availability, latency]);
 }

@@ -2,10 +2,12 @@
 
 use serde_json::Value;
 
+use wrack_history::MetricId;
+
 use super::documents::parse;
 use super::selector::{Selector, Subject, selectors, texts};
 use crate::parse_error::ParseError;
-use crate::slo::{BUDGET_SPENT, Bound, Objective, PERIODS};
+use crate::slo::{Bound, Objective, PERIODS};
 use crate::suggestion::nearest;
 
 /// The keys of an SLO or its objectives for which Wrack would use a default if they were misspelt.
@@ -98,7 +100,7 @@ fn of_documents(text: &str, objectives: &[Objective]) -> Vec<Unused> {
             if objective.imported.is_none() {
                 labels.clear();
             }
-            unused.is_about_a_budget |= objective.metric == BUDGET_SPENT;
+            unused.is_about_a_budget |= objective.metric == MetricId::BudgetSpent;
             if objective.period_days.is_some() {
                 used.extend(["spec.timeWindow", "spec.timeWindows"].map(String::from));
             }

@@ -2,7 +2,7 @@
 
 use wrack_history::capacity::{Capacity, SLOW_WORKER, WhenFull};
 use wrack_history::catalogue::{DefaultSetting, ParameterInfo, ParameterKind};
-use wrack_history::{FaultKind, Target};
+use wrack_history::{FaultKind, MetricId, Target};
 
 use crate::checks::tolerance::BEYOND_MODEL_HELP;
 use crate::distance::has_clients;
@@ -146,7 +146,7 @@ impl Scenario {
         }
         self.faults.iter().any(|entry| entry.fault.kind == FaultKind::LoadSurge)
             || !self.load_shape.rate_changes.is_empty()
-            || self.slos.iter().any(|slo| slo.metric == "throughput")
+            || self.slos.iter().any(|slo| slo.metric == MetricId::Throughput)
             || self.overrides.iter().any(|setting| setting.key() == "workload.rate")
     }
 }

@@ -5,7 +5,7 @@ pub(crate) mod selection;
 
 use wrack_history::catalogue::{Catalogue, MetricInfo, ParameterKind};
 use wrack_history::run::Pooled;
-use wrack_history::{ScheduledFault, SmolStr};
+use wrack_history::{MetricId, ScheduledFault, SmolStr};
 
 use self::selection::Schedule;
 use crate::diagnostic::Span;
@@ -18,8 +18,7 @@ use crate::scope::Scope;
 use crate::sections::{alert, fault, swarm};
 use crate::slo::selection::{Selection, keys_of};
 use crate::slo::{
-    Alerting, BUDGET_SPENT, Bound, DRAIN_TIME, Imported, Objective, PERIODS, Slices, THROUGHPUT,
-    TIME_TO_ALERT, accepts_deadline, days_in, has_deadline,
+    Alerting, Bound, Imported, Objective, PERIODS, Slices, accepts_deadline, days_in, has_deadline,
 };
 use crate::suggestion::{position, unknown};
 use crate::value;
@@ -115,18 +114,18 @@ pub(crate) const OPENSLO: Key = Key::optional(
 /// The keys that an SLO on this metric can have.
 pub(crate) fn keys_for(info: &MetricInfo) -> Vec<Key> {
     let mut excluded = selection::TABLE.names();
-    excluded.retain(|name| !keys_of(info.name).contains(name));
+    excluded.retain(|name| !keys_of(info.id()).contains(name));
     let places = place::TABLE.names().into_iter();
-    excluded.extend(places.filter(|name| !place::keys_of(info.name).contains(name)));
+    excluded.extend(places.filter(|name| !place::keys_of(info.id()).contains(name)));
     excluded.extend([AT_LEAST.name, AT_MOST.name]);
     let conditions = [
-        (QUANTILE, info.kind == ParameterKind::Duration && has_quantile(info.name)),
-        (DEADLINE, accepts_deadline(info.name) && !has_deadline(info.name)),
-        (SLICE, info.name == "availability"),
-        (GOOD_SLICE, info.name == "availability"),
-        (PERIOD, has_period(info.name)),
-        (OBJECTIVE, matches!(info.name, BUDGET_SPENT | TIME_TO_ALERT)),
-        (SHARE, info.name != Pooled::METRIC),
+        (QUANTILE, info.kind == ParameterKind::Duration && has_quantile(info.id())),
+        (DEADLINE, accepts_deadline(info.id()) && !has_deadline(info.id())),
+        (SLICE, info.id() == MetricId::Availability),
+        (GOOD_SLICE, info.id() == MetricId::Availability),
+        (PERIOD, has_period(info.id())),
+        (OBJECTIVE, matches!(info.id(), MetricId::BudgetSpent | MetricId::TimeToAlert)),
+        (SHARE, info.id() != Pooled::METRIC),
     ];
     for (key, applies) in conditions {
         if !applies {
@@ -135,7 +134,7 @@ pub(crate) fn keys_for(info: &MetricInfo) -> Vec<Key> {
     }
     let mut keys = TABLE.all_keys();
     keys.retain(|key| !excluded.contains(&key.name));
-    keys.extend(has_deadline(info.name).then_some(REQUIRED_DEADLINE));
+    keys.extend(has_deadline(info.id()).then_some(REQUIRED_DEADLINE));
     keys.push(target_key(info));
     keys
 }
@@ -143,7 +142,7 @@ pub(crate) fn keys_for(info: &MetricInfo) -> Vec<Key> {
 /// `at_least` or `at_most`, with the form that the values of this metric have.
 fn target_key(info: &MetricInfo) -> Key {
     let form = match info.kind {
-        _ if info.name == THROUGHPUT => form::RATE,
+        _ if info.id() == MetricId::Throughput => form::RATE,
         ParameterKind::PerMillion => form::SHARE,
         ParameterKind::Integer { .. } => Form::Whole(0, i64::MAX),
         _ => form::DURATION,
@@ -172,7 +171,7 @@ pub(crate) fn read(
         }
     }
     for (index, place) in places.into_iter().enumerate() {
-        if !matches!(slos[index].metric.as_str(), BUDGET_SPENT | TIME_TO_ALERT) {
+        if !matches!(slos[index].metric, MetricId::BudgetSpent | MetricId::TimeToAlert) {
             continue;
         }
         slos[index].budget = budget(&slos[index], &slos, alert);
@@ -208,7 +207,7 @@ fn budget(slo: &Objective, all: &[Objective], alert: Option<Alerting>) -> Option
 
 /// Reads `objective`, the availability target that defines the SLO's own error budget.
 fn own_budget(fields: &mut Fields, info: &MetricInfo) -> Option<Alerting> {
-    if !matches!(info.name, BUDGET_SPENT | TIME_TO_ALERT) {
+    if !matches!(info.id(), MetricId::BudgetSpent | MetricId::TimeToAlert) {
         fields.refuse(OBJECTIVE.name, "is only valid for `budget-spent` and `time-to-alert`");
         return None;
     }
@@ -227,8 +226,8 @@ fn own_budget(fields: &mut Fields, info: &MetricInfo) -> Option<Alerting> {
 fn objective(mut fields: Fields, scope: &Scope, schedule: &Schedule) -> Option<Objective> {
     let info = fields.look_up(METRIC.name, |name, span| metric(&name, span, scope.catalogue))?;
     let function = function(&mut fields, scope);
-    let selection = selection::read(&mut fields, info.name, scope, schedule);
-    let selected = place::read(&mut fields, info.name, scope);
+    let selection = selection::read(&mut fields, info.id(), scope, schedule);
+    let selected = place::read(&mut fields, info.id(), scope);
     let period_days = period(&mut fields, info);
     let deadline = deadline(&mut fields, info);
     let quantile_per_million = quantile(&mut fields, info);
@@ -239,7 +238,7 @@ fn objective(mut fields: Fields, scope: &Scope, schedule: &Schedule) -> Option<O
     let share_per_million = share_of_seeds(&mut fields, info);
     fields.finish();
     Some(Objective {
-        metric: info.name.into(),
+        metric: info.id(),
         function: function.or(selected.endpoint),
         deadline_ns: deadline?,
         quantile_per_million,
@@ -255,7 +254,7 @@ fn objective(mut fields: Fields, scope: &Scope, schedule: &Schedule) -> Option<O
 
 /// Reads `share`; `None` if every seed must meet the SLO.
 fn share_of_seeds(fields: &mut Fields, info: &MetricInfo) -> Option<u32> {
-    if info.name == Pooled::METRIC {
+    if info.id() == Pooled::METRIC {
         fields.refuse(
             SHARE.name,
             "does not apply to a metric that combines the effects of all seeds",
@@ -306,7 +305,7 @@ fn slices(fields: &mut Fields, info: &MetricInfo) -> Option<Option<Slices>> {
         fields.refuse(GOOD_SLICE.name, "needs a `slice`");
         return Some(None);
     };
-    if info.name != "availability" {
+    if info.id() != MetricId::Availability {
         fields.refuse(SLICE.name, "is only valid for `availability`");
     }
     let length_ns =
@@ -327,10 +326,10 @@ fn not_zero(item: &Item, ns: u64) -> Result<u64, ParseError> {
 
 /// Reads the deadline, which only some metrics have; `None` if it is missing or wrong.
 fn deadline(fields: &mut Fields, info: &MetricInfo) -> Option<Option<u64>> {
-    if has_deadline(info.name) {
+    if has_deadline(info.id()) {
         return fields.parse(REQUIRED_DEADLINE, value::duration).map(Some);
     }
-    if accepts_deadline(info.name) {
+    if accepts_deadline(info.id()) {
         return Some(fields.parse(DEADLINE, value::duration));
     }
     fields.refuse(
@@ -356,7 +355,7 @@ fn bound(fields: &mut Fields, info: &MetricInfo) -> Option<Bound> {
 }
 
 fn amount(item: &Item, info: &MetricInfo) -> Result<Bound, ParseError> {
-    if info.name == THROUGHPUT {
+    if info.id() == MetricId::Throughput {
         let per_kilosecond = value::rate(item)?;
         if per_kilosecond % 1_000 > 0 {
             let title = "a throughput target is a whole number of requests per second";
@@ -390,19 +389,19 @@ fn function(fields: &mut Fields, scope: &Scope) -> Option<SmolStr> {
 }
 
 /// Whether an SLO on this metric can state the period of its error budget.
-fn has_period(metric: &str) -> bool {
-    matches!(metric, "availability" | BUDGET_SPENT)
+fn has_period(metric: MetricId) -> bool {
+    matches!(metric, MetricId::Availability | MetricId::BudgetSpent)
 }
 
 fn period(fields: &mut Fields, info: &MetricInfo) -> Option<u32> {
-    if !has_period(info.name) {
+    if !has_period(info.id()) {
         fields.refuse(PERIOD.name, "is only valid for `availability` and `budget-spent`");
         return None;
     }
     let timed = [SLICE.name, selection::DURING.name, selection::AFTER.name, selection::WINDOW.name]
         .into_iter()
         .find(|key| fields.get(key).is_some());
-    if let Some(key) = timed.filter(|_| info.name != BUDGET_SPENT) {
+    if let Some(key) = timed.filter(|_| info.id() != MetricId::BudgetSpent) {
         fields.refuse(PERIOD.name, &format!("cannot be combined with `{key}`"));
         return None;
     }
@@ -410,15 +409,21 @@ fn period(fields: &mut Fields, info: &MetricInfo) -> Option<u32> {
 }
 
 /// Metrics that are a duration with one value per run.
-const SUMS: &[&str] = &["dual-belief", "leaderless", "settling-time", DRAIN_TIME, TIME_TO_ALERT];
+const SUMS: &[MetricId] = &[
+    MetricId::DualBelief,
+    MetricId::Leaderless,
+    MetricId::SettlingTime,
+    MetricId::DrainTime,
+    MetricId::TimeToAlert,
+];
 
 /// Whether a metric that is a duration has a quantile, because a run measures it many times.
-pub(crate) fn has_quantile(metric: &str) -> bool {
+pub(crate) fn has_quantile(metric: MetricId) -> bool {
     !SUMS.contains(&metric)
 }
 
 fn quantile(fields: &mut Fields, info: &MetricInfo) -> u32 {
-    if info.kind != ParameterKind::Duration || !has_quantile(info.name) {
+    if info.kind != ParameterKind::Duration || !has_quantile(info.id()) {
         fields.refuse(QUANTILE.name, "is only valid for durations that a run measures many times");
         return P99;
     }

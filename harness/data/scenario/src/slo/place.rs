@@ -2,10 +2,8 @@
 
 use std::fmt;
 
-use wrack_history::SmolStr;
-use wrack_history::capacity::{QUEUE_LENGTH, UTILISATION};
+use wrack_history::{MetricId, SmolStr};
 
-use super::{BUDGET_SPENT, DRAIN_TIME, SLOW_REQUESTS, THROUGHPUT, TIME_TO_ALERT};
 use crate::sections::slo::place::{CALL, SERVICE};
 
 /// The value of `service` or `call`.
@@ -65,38 +63,53 @@ pub enum Measures {
 
 impl Measures {
     /// What this metric measures.
-    pub fn of(metric: &str) -> Self {
+    pub fn of(metric: MetricId) -> Self {
         match metric {
-            "failover-time" | "recovery" | "write-success" | TIME_TO_ALERT => Self::Users,
-            "availability"
-            | "latency"
-            | "retry-amplification"
-            | "service-time"
-            | BUDGET_SPENT
-            | SLOW_REQUESTS
-            | THROUGHPUT => Self::Requests,
-            "staleness" => Self::Reads,
-            QUEUE_LENGTH | UTILISATION => Self::Workers,
-            "backlog"
-            | "backlog-age"
-            | "cache-hits"
-            | "convergence"
-            | "dead-letters"
-            | "dual-belief"
-            | "event-lag"
-            | "event-lag-as-seen"
-            | "leader-churn"
-            | "leaderless"
-            | "peak-backlog"
-            | "propagation"
-            | "reconciliation"
-            | "replica-lag"
-            | "replica-lag-positions"
-            | DRAIN_TIME => Self::Facts,
-            "duplicate-effects" => Self::Findings("DUP"),
-            "lost-writes" => Self::Findings("LOST"),
-            "orphans" => Self::Findings("ORPH"),
-            _ => Self::Nothing,
+            MetricId::FailoverTime
+            | MetricId::Recovery
+            | MetricId::WriteSuccess
+            | MetricId::TimeToAlert => Self::Users,
+            MetricId::Availability
+            | MetricId::Latency
+            | MetricId::RetryAmplification
+            | MetricId::ServiceTime
+            | MetricId::BudgetSpent
+            | MetricId::SlowRequests
+            | MetricId::Throughput => Self::Requests,
+            MetricId::Staleness => Self::Reads,
+            MetricId::QueueLength | MetricId::Utilisation => Self::Workers,
+            MetricId::Backlog
+            | MetricId::BacklogAge
+            | MetricId::CacheHits
+            | MetricId::Convergence
+            | MetricId::DeadLetters
+            | MetricId::DualBelief
+            | MetricId::EventLag
+            | MetricId::EventLagAsSeen
+            | MetricId::LeaderChurn
+            | MetricId::Leaderless
+            | MetricId::PeakBacklog
+            | MetricId::Propagation
+            | MetricId::Reconciliation
+            | MetricId::ReplicaLag
+            | MetricId::ReplicaLagPositions
+            | MetricId::DrainTime => Self::Facts,
+            MetricId::DuplicateEffects => Self::Findings("DUP"),
+            MetricId::LostWrites => Self::Findings("LOST"),
+            MetricId::Orphans => Self::Findings("ORPH"),
+            MetricId::ReconcilerBacklog
+            | MetricId::AuditCompleteness
+            | MetricId::ColdStarts
+            | MetricId::Conflicts
+            | MetricId::DbReads
+            | MetricId::FailedMigrations
+            | MetricId::RegionConflicts
+            | MetricId::SettlingTime
+            | MetricId::Siblings
+            | MetricId::SilentDrops
+            | MetricId::StaleHits
+            | MetricId::UnauthorisedAccess
+            | MetricId::WriteAmplification => Self::Nothing,
         }
     }
 }

@@ -3,11 +3,9 @@
 use std::fmt;
 use std::ops::Range;
 
-use wrack_history::capacity::{QUEUE_LENGTH, UTILISATION};
-use wrack_history::{ScheduledFault, SmolStr, duration};
+use wrack_history::{MetricId, ScheduledFault, SmolStr, duration};
 
 use super::place::Place;
-use super::{BUDGET_SPENT, DRAIN_TIME, SLOW_REQUESTS, THROUGHPUT, TIME_TO_ALERT};
 use crate::sections::slo::selection::{AFTER, CLIENTS, DURING, FUNCTION, REGION, WINDOW};
 
 /// The clients and the time that an SLO measures. The default is the whole run.
@@ -54,46 +52,62 @@ pub(crate) const KEYS: [&str; 6] =
     [FUNCTION.name, REGION.name, CLIENTS.name, DURING.name, AFTER.name, WINDOW.name];
 
 /// The keys that have a meaning for this metric.
-pub fn keys_of(metric: &str) -> &'static [&'static str] {
+pub fn keys_of(metric: MetricId) -> &'static [&'static str] {
     match metric {
-        "availability"
-        | "latency"
-        | "retry-amplification"
-        | "service-time"
-        | "staleness"
-        | SLOW_REQUESTS
-        | THROUGHPUT
-        | "write-success" => &KEYS,
-        BUDGET_SPENT => &[FUNCTION.name, REGION.name, CLIENTS.name, DURING.name, AFTER.name],
-        "failover-time" | "recovery" | TIME_TO_ALERT => &[FUNCTION.name, REGION.name, CLIENTS.name],
-        "replica-lag" | UTILISATION => &[REGION.name, DURING.name, AFTER.name, WINDOW.name],
-        QUEUE_LENGTH => &[REGION.name, DURING.name, AFTER.name],
-        "backlog-age"
-        | "cache-hits"
-        | "cold-starts"
-        | "conflicts"
-        | "convergence"
-        | "db-reads"
-        | "dead-letters"
-        | "dual-belief"
-        | "event-lag"
-        | "event-lag-as-seen"
-        | "failed-migrations"
-        | "leader-churn"
-        | "leaderless"
-        | "propagation"
-        | "reconciliation"
-        | "region-conflicts"
-        | "replica-lag-positions"
-        | "stale-hits" => &[DURING.name, AFTER.name, WINDOW.name],
-        "peak-backlog" => &[DURING.name, AFTER.name],
-        DRAIN_TIME => &[AFTER.name],
-        _ => &[],
+        MetricId::Availability
+        | MetricId::Latency
+        | MetricId::RetryAmplification
+        | MetricId::ServiceTime
+        | MetricId::Staleness
+        | MetricId::SlowRequests
+        | MetricId::Throughput
+        | MetricId::WriteSuccess => &KEYS,
+        MetricId::BudgetSpent => {
+            &[FUNCTION.name, REGION.name, CLIENTS.name, DURING.name, AFTER.name]
+        }
+        MetricId::FailoverTime | MetricId::Recovery | MetricId::TimeToAlert => {
+            &[FUNCTION.name, REGION.name, CLIENTS.name]
+        }
+        MetricId::ReplicaLag | MetricId::Utilisation => {
+            &[REGION.name, DURING.name, AFTER.name, WINDOW.name]
+        }
+        MetricId::QueueLength => &[REGION.name, DURING.name, AFTER.name],
+        MetricId::BacklogAge
+        | MetricId::CacheHits
+        | MetricId::ColdStarts
+        | MetricId::Conflicts
+        | MetricId::Convergence
+        | MetricId::DbReads
+        | MetricId::DeadLetters
+        | MetricId::DualBelief
+        | MetricId::EventLag
+        | MetricId::EventLagAsSeen
+        | MetricId::FailedMigrations
+        | MetricId::LeaderChurn
+        | MetricId::Leaderless
+        | MetricId::Propagation
+        | MetricId::Reconciliation
+        | MetricId::RegionConflicts
+        | MetricId::ReplicaLagPositions
+        | MetricId::StaleHits => &[DURING.name, AFTER.name, WINDOW.name],
+        MetricId::PeakBacklog => &[DURING.name, AFTER.name],
+        MetricId::DrainTime => &[AFTER.name],
+        MetricId::DuplicateEffects
+        | MetricId::ReconcilerBacklog
+        | MetricId::AuditCompleteness
+        | MetricId::Backlog
+        | MetricId::LostWrites
+        | MetricId::Orphans
+        | MetricId::SettlingTime
+        | MetricId::Siblings
+        | MetricId::SilentDrops
+        | MetricId::UnauthorisedAccess
+        | MetricId::WriteAmplification => &[],
     }
 }
 
 /// Whether the metric measures the requests of clients, so that a region stands for its clients and not its nodes.
-pub fn measures_requests(metric: &str) -> bool {
+pub fn measures_requests(metric: MetricId) -> bool {
     keys_of(metric).contains(&"clients")
 }
 

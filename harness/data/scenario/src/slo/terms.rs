@@ -4,25 +4,25 @@
 //! [`SloExemption`] lists the exceptions.
 
 use wrack_guarantees::profile;
-use wrack_history::ScenarioKind;
 use wrack_history::catalogue::DesignInfo;
 use wrack_history::slo_terms::{LOST, LossRemedy, SloExemption, SloTarget, SloTerms};
+use wrack_history::{MetricId, ScenarioKind};
 
 use super::{Bound, Objective};
 use crate::scenario::{Expectation, Scenario};
 
-const LOST_WRITES: &str = "lost-writes";
 /// Metrics that count the violations of a guarantee.
-const COUNTED: [(&str, &str); 4] = [
-    (LOST_WRITES, LOST),
-    ("duplicate-effects", "DUP"),
-    ("orphans", "ORPH"),
-    ("unauthorised-access", "AUTHZ"),
+const COUNTED: [(MetricId, &str); 4] = [
+    (MetricId::LostWrites, LOST),
+    (MetricId::DuplicateEffects, "DUP"),
+    (MetricId::Orphans, "ORPH"),
+    (MetricId::UnauthorisedAccess, "AUTHZ"),
 ];
 /// Metrics that can only be measured if the scenario lists a guarantee.
-const MEASURED_BY: [(&str, &str); 2] = [(LOST_WRITES, LOST), ("staleness", "STALE")];
+const MEASURED_BY: [(MetricId, &str); 2] =
+    [(MetricId::LostWrites, LOST), (MetricId::Staleness, "STALE")];
 /// Metrics for the time until requests succeed again. A limit on lag, such as `drain-time`, does not excuse failed requests.
-const RECOVERY_TIMES: [&str; 2] = ["failover-time", "recovery"];
+const RECOVERY_TIMES: [MetricId; 2] = [MetricId::FailoverTime, MetricId::Recovery];
 
 impl Objective {
     fn allows_none(&self) -> bool {
@@ -78,7 +78,7 @@ impl Scenario {
         if self.has_known_bug() || self.kind == ScenarioKind::Regression {
             return Some(SloExemption::KnownBug);
         }
-        let is_forbidden = |(metric, code): &(&str, &str)| {
+        let is_forbidden = |(metric, code): &(MetricId, &str)| {
             variant.expected() == *code
                 && self.slos.iter().any(|slo| slo.metric == *metric && slo.allows_none())
         };
@@ -95,8 +95,7 @@ impl Scenario {
         if variant.expects_outage() {
             return None;
         }
-        let recoveries =
-            self.slos.iter().filter(|slo| RECOVERY_TIMES.contains(&slo.metric.as_str()));
+        let recoveries = self.slos.iter().filter(|slo| RECOVERY_TIMES.contains(&slo.metric));
         let limits = recoveries.filter_map(|slo| match slo.bound {
             Bound::AtMost(limit_ns) => Some((slo, limit_ns)),
             _ => None,
@@ -106,10 +105,10 @@ impl Scenario {
 
     /// Whether it has SLOs, and nothing in it asks for a test of consistency: no listed guarantee, and no expected anomaly.
     pub fn asks_only_about_slos(&self) -> bool {
-        let has_slo = |metric: &str| self.slos.iter().any(|slo| slo.metric == metric);
+        let has_slo = |metric: MetricId| self.slos.iter().any(|slo| slo.metric == metric);
         let is_about_slos = |code: &str| {
             profile(code).is_liveness
-                || MEASURED_BY.iter().any(|(metric, needed)| *needed == code && has_slo(metric))
+                || MEASURED_BY.iter().any(|(metric, needed)| *needed == code && has_slo(*metric))
         };
         let listed = self.guarantees.iter().map(|promise| &promise.code);
         let expected = self.variants.iter().filter_map(|variant| variant.anomaly.as_ref());
@@ -126,7 +125,7 @@ impl Scenario {
     }
 
     fn allows_lost_writes(&self) -> bool {
-        self.slos.iter().any(|slo| slo.metric == LOST_WRITES && !slo.allows_none())
+        self.slos.iter().any(|slo| slo.metric == MetricId::LostWrites && !slo.allows_none())
     }
 
     fn accepts_loss(&self, variant: &Expectation) -> bool {

@@ -16,8 +16,8 @@ use crate::slo::selection::{Selection, TimeSpan};
 use crate::slo::{Alerting, Bound, Imported, Objective};
 
 pub(crate) fn objective(objective: &Objective) -> String {
-    let lines =
-        Lines::array_table(&[slo::SECTION.name]).key(slo::METRIC.name, quoted(&objective.metric));
+    let lines = Lines::array_table(&[slo::SECTION.name])
+        .key(slo::METRIC.name, quoted(objective.metric.name()));
     let lines = lines.optional(selection::FUNCTION.name, objective.function.as_deref().map(quoted));
     let lines = selection(lines, &objective.selection);
     let target = objective.budget.map(|budget| quoted(&percent(budget.objective_per_million)));
@@ -26,9 +26,7 @@ pub(crate) fn objective(objective: &Objective) -> String {
         lines.optional(slo::PERIOD.name, objective.period_days.map(|days| format!("\"{days}d\"")));
     let (key, bound, quantile) = match objective.bound {
         Bound::AtLeast(share) => (slo::AT_LEAST.name, quoted(&percent(share)), false),
-        Bound::AtMost(ns) => {
-            (slo::AT_MOST.name, quoted(&time(ns)), has_quantile(&objective.metric))
-        }
+        Bound::AtMost(ns) => (slo::AT_MOST.name, quoted(&time(ns)), has_quantile(objective.metric)),
         Bound::AtMostShare(share) => (slo::AT_MOST.name, quoted(&percent(share)), false),
         Bound::AtMostCount(count) => (slo::AT_MOST.name, count.to_string(), false),
         Bound::AtLeastRate(rate) => (slo::AT_LEAST.name, format!("\"{rate}/s\""), false),

@@ -7,7 +7,7 @@ use wrack_history::call_graph::PartType;
 use wrack_history::duration::every;
 use wrack_history::picture::Series;
 use wrack_history::sort::OrderBy;
-use wrack_history::{Fact, FactRecord, NodeIndex, Run};
+use wrack_history::{Fact, FactRecord, MetricId, NodeIndex, Run};
 use wrack_metrics::{Delay, Fold, MetricSources, Samples, oldest_ages};
 use wrack_plain_text::gauge::{Gauge, interval_ns};
 
@@ -21,10 +21,10 @@ pub(super) fn measure(run: &Run, facts: &[FactRecord], staleness: StalenessSerie
     let sources = MetricSources::new(run, facts);
     let mut gauges =
         Gauges { interval_ns: interval_ns(run), end_ns: run.phases.end_ns, all: Vec::new() };
-    gauges.add_ages(Gauge::EventLag, None, sources.delays("event-lag"));
-    let mut delays = sources.delays("replica-lag-positions");
+    gauges.add_ages(Gauge::EventLag, None, sources.delays(MetricId::EventLag));
+    let mut delays = sources.delays(MetricId::ReplicaLagPositions);
     if delays.is_empty() {
-        delays = sources.delays("convergence");
+        delays = sources.delays(MetricId::Convergence);
     }
     for (node, delays) in by_node(delays.into_iter().map(|one| (one.node, one))) {
         gauges.add_ages(Gauge::ReplicaLag, node, delays);

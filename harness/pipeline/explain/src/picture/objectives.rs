@@ -13,7 +13,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::mechanism::Mechanism;
 use wrack_history::objective_chart::ObjectiveChart;
 use wrack_history::run::Slo;
-use wrack_history::{FactRecord, Run};
+use wrack_history::{FactRecord, MetricId, Run};
 use wrack_metrics::{BadRequest, Fold, MetricSources, Profile, Samples, alerts};
 use wrack_runner::{Case, staleness};
 use wrack_scenario::Objective;
@@ -49,7 +49,8 @@ pub(super) fn charts(trials: &Trials<'_>, facts: &[FactRecord]) -> Vec<Objective
 /// The SLO whose requests or changes explain this one. An endpoint of an architecture is stale because of the replicas that it
 /// reads, or else because of the queue that feeds its data. `None` if it depends on neither.
 fn behind(slo: &Objective, case: Case<'_>) -> Option<Objective> {
-    let architecture = case.scenario.architecture.as_ref().filter(|_| slo.metric == "staleness");
+    let architecture =
+        case.scenario.architecture.as_ref().filter(|_| slo.metric == MetricId::Staleness);
     let endpoint =
         architecture.zip(slo.function.as_ref()).and_then(|(all, name)| all.endpoint(name));
     let Some((architecture, source)) = architecture.zip(endpoint.and_then(|it| it.returns)) else {
@@ -59,7 +60,7 @@ fn behind(slo: &Objective, case: Case<'_>) -> Option<Objective> {
         return Some(slo.clone());
     }
     let queue = architecture.part(architecture.queue_before(source)?);
-    let mut lag = Objective { metric: "event-lag".into(), function: None, ..slo.clone() };
+    let mut lag = Objective { metric: MetricId::EventLag, function: None, ..slo.clone() };
     lag.selection.place = Some(Place::Part(queue.name.clone()));
     Some(lag)
 }
@@ -75,8 +76,7 @@ fn explain(
 ) -> ObjectiveChart {
     // The error budget follows the SLOs of the scenario.
     let slo = case.scenario.slos.get(place);
-    let profile = slo.and_then(|slo| Profile::of(&slo.metric));
-    let profile = profile.unwrap_or(Profile::Requests(BadRequest::Failed));
+    let profile = slo.map_or(Profile::Requests(BadRequest::Failed), |slo| Profile::of(slo.metric));
     let sources = MetricSources::new(run, facts);
     let contributors = match slo.filter(|_| profile != Profile::Alerting) {
         Some(slo) => behind(slo, case).map_or_else(Vec::new, |slo| {

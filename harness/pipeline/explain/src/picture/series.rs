@@ -2,7 +2,7 @@
 
 use wrack_history::gate::Unit;
 use wrack_history::picture::{Series, series};
-use wrack_history::{FactRecord, Run, SmolStr};
+use wrack_history::{FactRecord, MetricId, Run, SmolStr};
 use wrack_metrics::{Fold, MetricSources};
 use wrack_plain_text::objective::with_gaps;
 use wrack_runner::watch::Samples;
@@ -10,10 +10,10 @@ use wrack_runner::watch::Samples;
 use super::counts;
 
 /// The metrics of lag that have a chart even without an objective. Each series has the name of its metric.
-const LAGS: [&str; 4] =
-    [series::REPLICA_LAG, series::EVENT_LAG, series::EVENT_LAG_AS_SEEN, "convergence"];
+const LAGS: [MetricId; 4] =
+    [MetricId::ReplicaLag, MetricId::EventLag, MetricId::EventLagAsSeen, MetricId::Convergence];
 /// The backlog is that of the first of these metrics with samples: of queues, or else of copies and replicas.
-const BACKLOGS: [&str; 2] = ["backlog", "replica-lag-positions"];
+const BACKLOGS: [MetricId; 2] = [MetricId::Backlog, MetricId::ReplicaLagPositions];
 /// The maximum number of nodes with their own series.
 pub(super) const NODES_MAX: usize = 12;
 
@@ -24,10 +24,13 @@ pub(super) fn from_facts(facts: &[FactRecord], run: &Run, step_ns: u64) -> Vec<S
     for metric in LAGS {
         let mut delays = sources.delays(metric);
         // One line stands for the events of all copies.
-        delays.iter_mut().filter(|_| metric != series::REPLICA_LAG).for_each(|one| one.node = None);
+        delays
+            .iter_mut()
+            .filter(|_| metric != MetricId::ReplicaLag)
+            .for_each(|one| one.node = None);
         for of_node in delays.chunk_by(|one, next| one.node == next.node).take(NODES_MAX) {
             let points = sources.lags(metric, Fold::LARGEST, of_node).curve(end_ns).points;
-            let both = with_gaps(metric, Unit::Ns, &points).into_iter();
+            let both = with_gaps(metric.name(), Unit::Ns, &points).into_iter();
             all.extend(both.map(|series| Series { node: of_node[0].node, ..series }));
         }
     }

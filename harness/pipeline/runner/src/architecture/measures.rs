@@ -16,7 +16,7 @@ const STATES_MAX: u64 = 1_000;
 pub(crate) fn findings(scenario: &Scenario, objective: &Objective, run: &Run) -> Option<Judgement> {
     let architecture = scenario.architecture.as_deref()?;
     let part = architecture.part_named(&objective.selection.place.as_ref()?.to_string())?;
-    let Measures::Findings(code) = Measures::of(&objective.metric) else { return None };
+    let Measures::Findings(code) = Measures::of(objective.metric) else { return None };
     let view = if code == "DUP" {
         let writers = architecture.endpoints.iter().filter(|one| one.change_of(part).is_some());
         View::without_promise(scenario, code, part, writers.collect())?

@@ -144,7 +144,7 @@ pub(crate) fn judge(
         && extended_ns > usual_ns
     {
         *bound += &format!(" (extended by the {} SLO)", slo.metric);
-        reason = TimerReason::Slo { metric: slo.metric.clone() };
+        reason = TimerReason::Slo { metric: slo.metric.name().into() };
     }
     let timer = DerivedTimer::duration(TimerName::Bound(code.into()), default_ns, bound_ns, reason);
     (again, (bound_ns > default_ns).then_some(timer))

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use wrack_history::Run;
 use wrack_history::served::{Demand, Pacing, due};
+use wrack_history::{MetricId, Run};
 use wrack_metrics::is_derived_from_reads;
 use wrack_scenario::metric_of;
 
@@ -36,8 +36,9 @@ impl Caveat {
         let is_many = |count: u64| count * 10 > run.counts.total();
         let errors = || due(run).filter(|one| one.is_counted && one.is_error()).count() as u64;
         let has_errors = is_many(run.counts.fail + run.counts.info) && is_many(errors());
-        let is_derived =
-            run.slos.iter().any(|slo| is_derived_from_reads(metric_of(&slo.name), run));
+        let mut metrics =
+            run.slos.iter().filter_map(|slo| MetricId::from_name(metric_of(&slo.name)));
+        let is_derived = metrics.any(|metric| is_derived_from_reads(metric, run));
         let of_metrics =
             [has_errors.then_some(Self::ManyErrors), is_derived.then_some(Self::DerivedFromReads)];
         [of_load, of_start].into_iter().chain(of_metrics).flatten().collect()

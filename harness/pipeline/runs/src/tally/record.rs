@@ -374,5 +374,5 @@ impl RunRecord {
 
 fn pooled_objective(pooled: Pooled) -> Slo {
     let objective = Bound::AtMostShare(pooled.at_most_per_million).to_string();
-    Slo { name: Pooled::METRIC.into(), objective, pooled: Some(pooled), ..Slo::default() }
+    Slo { name: Pooled::METRIC.name().into(), objective, pooled: Some(pooled), ..Slo::default() }
 }

@@ -39,6 +39,7 @@ use serde::de::DeserializeOwned;
 pub use supervisors::snapshots;
 pub(crate) use supervisors::{discard_snapshots, distrust_snapshots, note_outdated_snapshot};
 pub use witness::changed_programs;
+use wrack_history::MetricId;
 use wrack_history::duration::SECOND;
 use wrack_history::event::{EventKind, Note};
 use wrack_history::rewrite::Rewrite;
@@ -363,7 +364,7 @@ fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {
 /// Whether a result depends on the speed of the programs, so that stalls which the scenario did not ask for could decide it.
 fn is_timed(scenario: &Scenario) -> bool {
     let measures_speed = |slo: &Objective| {
-        slo.deadline_ns.is_some() || matches!(slo.metric.as_str(), "latency" | "service-time")
+        slo.deadline_ns.is_some() || matches!(slo.metric, MetricId::Latency | MetricId::ServiceTime)
     };
     let asks_for_stalls = scenario.stalls_per_million > Some(0);
     !scenario.alternatives.is_empty()

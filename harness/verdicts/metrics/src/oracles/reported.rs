@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::duration::MILLISECOND;
 use wrack_history::fact::Reported;
-use wrack_history::{Fact, Operation, Outcome, Verdict};
+use wrack_history::{Fact, MetricId, Operation, Outcome, Verdict};
 
 use super::{Oracle, is_before, share};
 
@@ -31,13 +31,13 @@ impl Oracle<'_> {
         operations.collect()
     }
 
-    pub fn incidents(&self, metric: &str) -> Option<u64> {
-        let is_one = |(_, report): &(u64, Reported)| matches!(report, Reported::Counted(one) if one.metric() == metric);
+    pub fn incidents(&self, metric: MetricId) -> Option<u64> {
+        let is_one = |(_, report): &(u64, Reported)| matches!(report, Reported::Counted(one) if one.metric() == metric.name());
         let is_declared = matches!(
             (self.run.design.as_str(), metric),
-            ("serverless", "cold-starts")
-                | ("schema-migration", "failed-migrations")
-                | ("regions", "region-conflicts")
+            ("serverless", MetricId::ColdStarts)
+                | ("schema-migration", MetricId::FailedMigrations)
+                | ("regions", MetricId::RegionConflicts)
         );
         Some(self.reports().filter(is_one).count() as u64).filter(|count| *count > 0 || is_declared)
     }

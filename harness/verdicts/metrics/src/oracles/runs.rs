@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::catalogue::ParameterKind;
-use wrack_history::{FactRecord, Run};
+use wrack_history::{FactRecord, MetricId, Run};
 use wrack_runner::clients::client_plans;
 use wrack_runner::judge::{judge, promises};
 use wrack_runner::result::describe;
@@ -154,30 +154,31 @@ fn every_metric_agrees_with_its_oracle() {
     for (run, facts, plans) in RUNS.iter().map(|parts| run(parts, &catalogue)) {
         let sources = MetricSources::new(&run, &facts);
         // Failovers and recoveries are tested with synthetic services, and only running systems settle.
-        let all = ALL
-            .iter()
-            .filter(|info| !["failover-time", "recovery", "settling-time"].contains(&info.name));
+        let all = ALL.iter().filter(|info| {
+            ![MetricId::FailoverTime, MetricId::Recovery, MetricId::SettlingTime]
+                .contains(&info.id())
+        });
         // These metrics are compared with values that follow from theory, in tests of their own.
         let by_theory = [
-            "budget-spent",
-            "drain-time",
-            "queue-length",
-            "slow-requests",
-            "throughput",
-            "time-to-alert",
-            "utilisation",
+            MetricId::BudgetSpent,
+            MetricId::DrainTime,
+            MetricId::QueueLength,
+            MetricId::SlowRequests,
+            MetricId::Throughput,
+            MetricId::TimeToAlert,
+            MetricId::Utilisation,
         ];
-        let all = all.filter(|info| !by_theory.contains(&info.name));
+        let all = all.filter(|info| !by_theory.contains(&info.id()));
         for (info, quantile) in all.flat_map(|info| [(info, 500_000), (info, 950_000)]) {
             let objective = Objective {
                 deadline_ns: Some(DEADLINE_NS),
                 quantile_per_million: quantile,
-                ..Objective::new(info.name, Bound::AtMostCount(0))
+                ..Objective::new(info.id(), Bound::AtMostCount(0))
             };
             let measured = observe(&objective, &run, &sources).measured(false);
             let measured = measured.filter(|one| one.events > 0).map(|one| one.number);
             let oracle =
-                Oracle { run: &run, facts: &facts, quantile, plans: &plans }.number(info.name);
+                Oracle { run: &run, facts: &facts, quantile, plans: &plans }.number(info.id());
             // Histograms round a time up, by at most a hundredth.
             let slack = if matches!(info.kind, ParameterKind::Duration) {
                 oracle.unwrap_or(0) / 100 + 1
@@ -192,7 +193,8 @@ fn every_metric_agrees_with_its_oracle() {
                 ));
             }
             // These figures are not those of all samples: one subtracts lost writes, and two are levels at one time.
-            let is_fold = !["write-success", "backlog", "reconciler-backlog"].contains(&info.name);
+            let is_fold = ![MetricId::WriteSuccess, MetricId::Backlog, MetricId::ReconcilerBacklog]
+                .contains(&info.id());
             if let Some((samples, figure)) =
                 sources.samples(&objective).zip(measured).filter(|_| is_fold)
             {

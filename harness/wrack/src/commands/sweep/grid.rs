@@ -184,8 +184,10 @@ fn subject(axis: &Axis, cases: &[Case<'_>]) -> Option<String> {
 /// `partition`, or `partition #2` if the scenario has several.
 fn entry_name(scenario: &Scenario, section: &str, index: usize) -> Option<String> {
     let names = match section {
-        "fault" => Vec::from_iter(scenario.faults.iter().map(|scheduled| &scheduled.fault.kind)),
-        "slo" => Vec::from_iter(scenario.slos.iter().map(|slo| &slo.metric)),
+        "fault" => {
+            Vec::from_iter(scenario.faults.iter().map(|scheduled| scheduled.fault.kind.as_str()))
+        }
+        "slo" => Vec::from_iter(scenario.slos.iter().map(|slo| slo.metric.name())),
         _ => return None,
     };
     let name = names.get(index)?;

@@ -1,9 +1,8 @@
 //! The keys of `[[slo]]` that select an endpoint, a part or a call of an architecture.
 
 use wrack_architecture::{Architecture, Part, PartId, PartKind, Store, Trigger};
-use wrack_history::SmolStr;
-use wrack_history::capacity::{QUEUE_LENGTH, UTILISATION};
 use wrack_history::fact::is_exclusive;
+use wrack_history::{MetricId, SmolStr};
 
 use super::METRIC;
 use super::selection::{CLIENTS, FUNCTION, REGION};
@@ -13,7 +12,6 @@ use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::sections::architecture::call_between;
-use crate::slo::DRAIN_TIME;
 use crate::slo::place::{Measures, Place};
 use crate::suggestion::{position, quoted};
 use crate::value;
@@ -36,7 +34,7 @@ pub(crate) const CALL: Key = Key::optional(
 pub(crate) const TABLE: Table = Table::of(&[ENDPOINT, SERVICE, CALL]);
 
 /// The keys of [`TABLE`] that have a meaning for this metric.
-pub(super) fn keys_of(metric: &str) -> &'static [&'static str] {
+pub(super) fn keys_of(metric: MetricId) -> &'static [&'static str] {
     match Measures::of(metric) {
         Measures::Requests => &[ENDPOINT.name, SERVICE.name, CALL.name],
         Measures::Users | Measures::Reads => &[ENDPOINT.name],
@@ -52,7 +50,7 @@ pub(super) struct Selected {
     pub place: Option<Place>,
 }
 
-pub(super) fn read(fields: &mut Fields, metric: &str, scope: &Scope) -> Selected {
+pub(super) fn read(fields: &mut Fields, metric: MetricId, scope: &Scope) -> Selected {
     if !check_keys(fields, metric, scope) {
         return Selected::default();
     }
@@ -74,7 +72,7 @@ pub(super) fn read(fields: &mut Fields, metric: &str, scope: &Scope) -> Selected
 }
 
 /// Reports keys that do not apply, or that exclude each other. Returns whether there are none.
-fn check_keys(fields: &mut Fields, metric: &str, scope: &Scope) -> bool {
+fn check_keys(fields: &mut Fields, metric: MetricId, scope: &Scope) -> bool {
     let before = fields.findings.count();
     let valid = keys_of(metric);
     for key in TABLE.names() {
@@ -107,12 +105,14 @@ fn check_keys(fields: &mut Fields, metric: &str, scope: &Scope) -> bool {
     fields.findings.count() == before
 }
 
-fn meaningless(fields: &Fields, metric: &str) -> ParseError {
+fn meaningless(fields: &Fields, metric: MetricId) -> ParseError {
     let help = match metric {
-        "db-reads" => "use `cache-hits`, or `throughput` with `call = \"CALLER -> STORE\"`",
-        "stale-hits" => "use `staleness` with the `endpoint` that reads through the cache",
-        "reconciler-backlog" => "use `backlog` for a queue, or `replica-lag-positions` for a store",
-        "settling-time" => "use `drain-time`",
+        MetricId::DbReads => "use `cache-hits`, or `throughput` with `call = \"CALLER -> STORE\"`",
+        MetricId::StaleHits => "use `staleness` with the `endpoint` that reads through the cache",
+        MetricId::ReconcilerBacklog => {
+            "use `backlog` for a queue, or `replica-lag-positions` for a store"
+        }
+        MetricId::SettlingTime => "use `drain-time`",
         _ => "remove this SLO",
     };
     let title = format!("`{metric}` does not apply to an architecture");
@@ -188,7 +188,7 @@ fn consumed_queue(part: &Part) -> Option<PartId> {
 fn reader(fields: &mut Fields, architecture: &Architecture) -> Option<SmolStr> {
     let readers = architecture.endpoints.iter().filter(|one| one.returns.is_some());
     let choice = Choice {
-        metric: "staleness",
+        metric: MetricId::Staleness,
         key: ENDPOINT.name,
         needs: "an endpoint that returns what it reads from a store",
         candidates: readers.map(|one| one.name.as_str()).collect(),
@@ -202,7 +202,7 @@ fn reader(fields: &mut Fields, architecture: &Architecture) -> Option<SmolStr> {
 }
 
 /// The part that a metric of nodes measures; `None` for all nodes.
-fn part(fields: &mut Fields, metric: &str, architecture: &Architecture) -> Option<SmolStr> {
+fn part(fields: &mut Fields, metric: MetricId, architecture: &Architecture) -> Option<SmolStr> {
     let parts = architecture.parts.iter().zip((0..).map(PartId));
     let fitting = parts.filter(|(_, id)| has_metric(architecture, *id, metric));
     let choice = Choice {
@@ -223,7 +223,7 @@ fn part(fields: &mut Fields, metric: &str, architecture: &Architecture) -> Optio
     choice.by_default(fields)
 }
 
-fn has_metric(architecture: &Architecture, id: PartId, metric: &str) -> bool {
+fn has_metric(architecture: &Architecture, id: PartId, metric: MetricId) -> bool {
     let part = architecture.part(id);
     let has_design = |name: &str| part.store().is_some_and(|store| store.design.name == name);
     let has_queue = matches!(part.kind, PartKind::Queue(_)) || has_design("outbox");
@@ -236,45 +236,47 @@ fn has_metric(architecture: &Architecture, id: PartId, metric: &str) -> bool {
         promises.any(|promise| promise.code == code && promise.part == id)
     };
     match metric {
-        QUEUE_LENGTH | UTILISATION => part.admission.workers.is_some(),
-        "cache-hits" => matches!(part.kind, PartKind::Cache(_)),
-        "convergence" => has_peers,
-        DRAIN_TIME => has_queue || has_followers || has_peers,
-        "dual-belief" | "leader-churn" | "leaderless" => {
+        MetricId::QueueLength | MetricId::Utilisation => part.admission.workers.is_some(),
+        MetricId::CacheHits => matches!(part.kind, PartKind::Cache(_)),
+        MetricId::Convergence => has_peers,
+        MetricId::DrainTime => has_queue || has_followers || has_peers,
+        MetricId::DualBelief | MetricId::LeaderChurn | MetricId::Leaderless => {
             part.roles().iter().any(|role| is_exclusive(role))
         }
-        "duplicate-effects" => {
+        MetricId::DuplicateEffects => {
             let changes =
                 Vec::from_iter(architecture.endpoints.iter().filter_map(|one| one.change_of(id)));
             let records_effects = matches!(part.kind, PartKind::External { has_effects: true })
                 || (part.store().is_some() && !has_peers);
             records_effects && !changes.is_empty() && changes.iter().all(|one| !one.is_repeated)
         }
-        "event-lag-as-seen" => has_design("outbox"),
-        "lost-writes" => is_promised("LOST"),
-        "orphans" => is_promised("ORPH"),
-        "propagation" | "replica-lag" | "replica-lag-positions" => has_followers,
+        MetricId::EventLagAsSeen => has_design("outbox"),
+        MetricId::LostWrites => is_promised("LOST"),
+        MetricId::Orphans => is_promised("ORPH"),
+        MetricId::Propagation | MetricId::ReplicaLag | MetricId::ReplicaLagPositions => {
+            has_followers
+        }
         _ => has_queue,
     }
 }
 
 /// The parts that [have](has_metric) a metric, in words.
-fn needs(metric: &str) -> &'static str {
+fn needs(metric: MetricId) -> &'static str {
     match metric {
-        QUEUE_LENGTH | UTILISATION => "a part with `workers`",
-        "cache-hits" => "a cache",
-        "convergence" => "a `crdt` store",
-        DRAIN_TIME => "a queue, or a store with replicas",
-        "dual-belief" | "leader-churn" | "leaderless" => {
+        MetricId::QueueLength | MetricId::Utilisation => "a part with `workers`",
+        MetricId::CacheHits => "a cache",
+        MetricId::Convergence => "a `crdt` store",
+        MetricId::DrainTime => "a queue, or a store with replicas",
+        MetricId::DualBelief | MetricId::LeaderChurn | MetricId::Leaderless => {
             "a store with a leader and other nodes, or a service with a `lease`"
         }
-        "duplicate-effects" => {
+        MetricId::DuplicateEffects => {
             "an external dependency with effects, or a store other than `crdt`, that each request changes at most once"
         }
-        "event-lag-as-seen" => "an `outbox` store",
-        "lost-writes" => "a store for which an endpoint promises `no-lost-writes`",
-        "orphans" => "a part for which an endpoint promises `no-orphans`",
-        "propagation" | "replica-lag" | "replica-lag-positions" => {
+        MetricId::EventLagAsSeen => "an `outbox` store",
+        MetricId::LostWrites => "a store for which an endpoint promises `no-lost-writes`",
+        MetricId::Orphans => "a part for which an endpoint promises `no-orphans`",
+        MetricId::Propagation | MetricId::ReplicaLag | MetricId::ReplicaLagPositions => {
             "a store with a leader and replicas"
         }
         _ => "a queue",
@@ -283,7 +285,7 @@ fn needs(metric: &str) -> &'static str {
 
 /// The parts or endpoints among which an SLO must select one.
 struct Choice<'a> {
-    metric: &'a str,
+    metric: MetricId,
     key: &'static str,
     /// What the candidates have in common.
     needs: &'static str,

@@ -1,7 +1,7 @@
 //! The keys of `[[slo]]` that select clients and time.
 
 use serde_json::json;
-use wrack_history::{ScheduledFault, SmolStr, duration};
+use wrack_history::{MetricId, ScheduledFault, SmolStr, duration};
 
 use crate::fields::{Fields, Item};
 use crate::form::{self, Form};
@@ -9,7 +9,6 @@ use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::sections::slo;
-use crate::slo::DRAIN_TIME;
 use crate::slo::selection::{Faults, KEYS, Selection, TimeSpan, keys_of, measures_requests};
 use crate::suggestion::{quoted, suggest, unknown};
 use crate::value;
@@ -46,7 +45,7 @@ pub(crate) struct Schedule<'a> {
 
 pub(super) fn read(
     fields: &mut Fields,
-    metric: &str,
+    metric: MetricId,
     scope: &Scope,
     schedule: &Schedule,
 ) -> Selection {
@@ -63,7 +62,7 @@ pub(super) fn read(
         let expected = "expected a value such as \"partition\", \"partition + 5s\" or \"30s\"";
         let span = TimeSpan::after(value::text(item)?);
         let span = span.map_err(|why| ParseError::new(item.span(), why, expected))?;
-        if metric == DRAIN_TIME && !matches!(span, TimeSpan::After(_, 0)) {
+        if metric == MetricId::DrainTime && !matches!(span, TimeSpan::After(_, 0)) {
             let title = "`drain-time` always starts when a fault ends";
             return Err(ParseError::new(item.span(), title, "name a fault, without a time"));
         }
@@ -79,7 +78,7 @@ pub(super) fn read(
 }
 
 /// Reports keys that do not apply to the metric, or that exclude each other. Returns whether there are none.
-fn check_keys(fields: &mut Fields, metric: &str) -> bool {
+fn check_keys(fields: &mut Fields, metric: MetricId) -> bool {
     let before = fields.findings.count();
     let valid = keys_of(metric);
     for key in KEYS {
@@ -107,7 +106,7 @@ fn check_keys(fields: &mut Fields, metric: &str) -> bool {
     fields.findings.count() == before
 }
 
-fn region(item: &Item, metric: &str, scope: &Scope) -> Result<SmolStr, ParseError> {
+fn region(item: &Item, metric: MetricId, scope: &Scope) -> Result<SmolStr, ParseError> {
     let name = value::name(item)?;
     if scope.regions.is_empty() {
         let mistake = ParseError::new(item.span(), "the scenario has no regions", "no such region");

@@ -16,11 +16,10 @@ use wrack_history::duration::SECOND;
 use wrack_history::mechanism::{Absence, Mechanism};
 use wrack_history::objective_chart::Blame;
 use wrack_history::waterfall::{Wait, WaitKind};
-use wrack_history::{Fact, FactRecord, NodeIndex, Run};
+use wrack_history::{Fact, FactRecord, MetricId, NodeIndex, Run};
 use wrack_metrics::{BadRequest, Flow, LateChange, MetricSources, Profile};
 use wrack_runner::Case;
 use wrack_scenario::Objective;
-use wrack_scenario::slo::THROUGHPUT;
 use wrack_sim::wire::OVERLOADED;
 
 use super::Sampled;
@@ -91,9 +90,10 @@ impl Miss<'_> {
             Profile::Requests(BadRequest::FailedWrite) | Profile::LostWrites => {
                 self.lossy_failover().or_else(|| self.violation("LOST"))
             }
-            Profile::Requests(_) => {
-                self.slo.filter(|slo| slo.metric == THROUGHPUT).map(|_| Mechanism::LowLoad)
-            }
+            Profile::Requests(_) => self
+                .slo
+                .filter(|slo| slo.metric == MetricId::Throughput)
+                .map(|_| Mechanism::LowLoad),
             Profile::StaleHits => self.stale_hits(),
             Profile::Changes(Flow::Any, LateChange::OverLimit) if self.paths.is_none() => {
                 self.stale_hits()

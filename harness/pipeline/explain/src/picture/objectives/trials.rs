@@ -7,17 +7,16 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use wrack_history::Run;
 use wrack_history::action::is_action;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::mechanism::{ChangedSetting, TcpBehaviour};
 use wrack_history::objective_chart::{Blame, ObjectiveChart};
 use wrack_history::run::Slo;
+use wrack_history::{MetricId, Run};
 use wrack_metrics::{Profile, Spans};
 use wrack_runner::tuning::Knob;
 use wrack_runner::{Case, Purpose, RunRequest, result};
 use wrack_scenario::Objective;
-use wrack_scenario::slo::DRAIN_TIME;
 use wrack_scenario::slo::selection::TimeSpan;
 
 use super::harm::Harm;
@@ -205,12 +204,12 @@ impl<'a> Trials<'a> {
 }
 
 fn is_about_requests(slo: &Objective) -> bool {
-    matches!(Profile::of(&slo.metric), Some(Profile::Requests(_)))
+    matches!(Profile::of(slo.metric), Profile::Requests(_))
 }
 
 /// Gives the SLO the times that it selected in this run, so that a rerun without its fault measures the same times.
 fn fix_times(slo: &mut Objective, run: &Run) {
-    if let Some(span) = slo.selection.span.as_ref().filter(|_| slo.metric != DRAIN_TIME)
+    if let Some(span) = slo.selection.span.as_ref().filter(|_| slo.metric != MetricId::DrainTime)
         && let Ok(Spans(ranges)) = Spans::of(run, Some(span))
     {
         slo.selection.span = Some(TimeSpan::Between(ranges));

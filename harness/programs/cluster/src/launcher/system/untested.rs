@@ -1,8 +1,8 @@
 //! Finds what a scenario asks of real programs, and a run could not test.
 
-use wrack_history::FaultKind;
 use wrack_history::event::{Event, LogEntry, LogLine, Note, TestOutcome};
 use wrack_history::fault::ResolvedFault;
+use wrack_history::{FaultKind, MetricId};
 use wrack_plain_text::text::moment;
 use wrack_runner::{Record, RunRequest};
 use wrack_scenario::slo::selection::measures_requests;
@@ -42,8 +42,8 @@ pub(super) fn doubts(request: &RunRequest<'_>, record: &Record) -> Vec<Doubt> {
 }
 
 fn includes_cas(slo: &Objective) -> bool {
-    measures_requests(&slo.metric)
-        && slo.metric != "staleness"
+    measures_requests(slo.metric)
+        && slo.metric != MetricId::Staleness
         && slo.function.as_ref().is_none_or(|function| function == "cas")
 }
 
