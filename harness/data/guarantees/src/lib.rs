@@ -1,5 +1,5 @@
-//! What Wrack knows about the built-in guarantees without checking them: their names, the evidence that they need, and
-//! the words for their anomalies.
+//! Defines the built-in guarantees without checking them: their names, the evidence that they need, and the wording of
+//! their anomalies. [`sequential`] has the models, such as a register or a queue, that define which results are legal.
 //!
 //! The scenario reader and the reports depend on this crate instead of `wrack-checkers`, so that editing a checker does not
 //! rebuild them.

@@ -1,11 +1,14 @@
-//! Runs a scenario with one seed, and judges the run.
+//! Runs a scenario with one seed, and judges the run or a recorded history.
 //!
-//! A [`Case`] and a seed give a [`RunRequest`]. [`drive`] executes it and returns a [`Record`], and
-//! [`judge`] turns that into a result with its verdict and objectives. On the simulator, the result
-//! depends only on scenario, variant, seed and revision.
+//! A [`Case`] and a seed give a [`RunRequest`]. [`drive`] executes the request and returns a [`Record`], and [`judge`]
+//! turns the record into a result with its verdict and SLOs. On the simulator, the result depends only on the scenario,
+//! the variant, the seed and the revision.
 //!
-//! This crate starts designs and tokio services. `wrack-cluster` adds real programs, as entries
-//! of the [`Catalogue`].
+//! [`recorded`] judges a history that another program recorded, and [`coverage`] counts the functions of a real program
+//! that runs have entered.
+//!
+//! This crate starts designs, architectures and tokio services. `wrack-cluster` adds real programs, as entries of the
+//! [`Catalogue`].
 
 mod account;
 mod actions;

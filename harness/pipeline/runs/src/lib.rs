@@ -1,11 +1,13 @@
-//! Plans and executes many runs of a scenario, and sums up their records. Every command that runs more than one seed uses
-//! this crate, from `wrack run --seeds` to `wrack gate`.
+//! Plans, executes and summarises many runs of a scenario. Every command that runs more than one seed uses this crate,
+//! from `wrack run --seeds` to `wrack gate`.
 //!
 //! | step | modules |
 //! |---|---|
 //! | plan and execute the runs | [`pipeline`] |
+//! | choose the next run, to find an anomaly or to shrink a failure | [`search`] |
 //! | compare the runs of many seeds with what is expected | [`group`], [`gameday`] |
-//! | sum up what the runs found | [`tally`] |
+//! | summarise what the runs found | [`tally`] |
+//! | compare the results with a policy and a baseline | [`gate`] |
 //!
 //! The command line adds progress, signals and files.
 

@@ -4,7 +4,7 @@
 //!   registry, OCI layout, archive, Docker or Podman ──▶ manifest ──▶ layers, verified ──▶ cache
 //! ```
 //! An image is known by the digest of its configuration. That lists the digests of all layers, which are verified while they
-//! are unpacked. The crate is empty except on Linux.
+//! are unpacked.
 
 mod archive;
 mod cache;

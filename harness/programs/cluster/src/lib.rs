@@ -1,8 +1,14 @@
-//! Runs a real system, such as a service of your own.
+//! Runs scenarios on real programs.
 //!
-//! Each member is a process on an isolated host of [`wrack_isolated_hosts`]. The clients are the simulator's clients, and their
-//! requests are translated into calls to the system. The nemesis acts through the same [`World`](wrack_sim::World) as
-//! in a simulated run.
+//! | module | job |
+//! |---|---|
+//! | [`launcher`] | adds a system to the runner's catalogue, and starts its runs in real or virtual time |
+//! | [`maelstrom`] | runs programs that speak Maelstrom's protocol as nodes of the simulator |
+//! | `images` | fetches, verifies and unpacks container images; needs Linux and the feature `images` |
+//!
+//! The other modules execute one run of a system. Each member is a process on an isolated host of [`wrack_isolated_hosts`].
+//! The clients are the simulator's clients, and their requests are translated into calls to the system. The nemesis acts
+//! through the same [`World`](wrack_sim::World) as in a simulated run.
 //!
 //! ```text
 //!   wrack_sim::Client ── Request ─▶ Route ─▶ Line: requests in a Protocol, or a program ─▶ switch ─▶ host: a member
@@ -12,14 +18,14 @@
 //! ```
 //! Without isolated hosts, TCP proxies take the place of the switch.
 //!
-//! A client sends a change again only if the previous attempt certainly had no effect, or if the description
+//! A client sends a change again only if the previous attempt certainly had no effect, or if the system file
 //! calls it idempotent. Reads are retried after any failure.
 //!
 //! In real time, a run takes as long as its scenario, and two runs with the same seed differ. In virtual time, the same code
 //! runs as the director of [`wrack_virtual_time`], which takes the place of the switch and of the clocks.
 //!
-//! The modules at the top start and drive a run, and hold its state. The folders are `cluster` (the
-//! members), `clients`, `faults`, and `observe` (what is watched beside the history).
+//! `cluster` manages the members, `clients` sends the requests, `faults` applies the faults, and `observe` collects what
+//! the history does not show.
 
 #![allow(clippy::disallowed_methods, reason = "time and threads are real here")]
 

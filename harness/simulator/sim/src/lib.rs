@@ -1,8 +1,14 @@
-//! The simulator: the only source of time, randomness and event order.
+//! The simulator: the only source of time, randomness and event order in a simulated run.
 //!
-//! It runs [`Node`]s in virtual time on simulated links, clocks and disks, and applies the faults
-//! that a [`Controller`] requests. It does not depend on designs, on the catalogue of faults or on
-//! checkers.
+//! It runs [`Node`]s in virtual time on simulated links, clocks and disks, and applies the faults that a [`Controller`]
+//! requests. It does not depend on designs, on the catalogue of faults or on checkers.
+//!
+//! | subject | modules |
+//! |---|---|
+//! | what a design implements | [`design`], [`node`], [`flow`], [`wire`] |
+//! | the simulated machines | [`engine`], [`network`], [`clock`], [`disk`] |
+//! | clients, and the operations that they send | [`client`], [`workloads`] |
+//! | the interface for everything that executes a run, including real programs | [`driver`], [`world`], [`record`] |
 
 mod callbacks;
 mod cause;

@@ -31,7 +31,7 @@ fn the_commands_of_the_readme_share_one_build() {
     let systems = packages_of("wrack-systems", &["--edges=no-dev"]);
     let tests = packages_of(
         "wrack-tests",
-        &["-pwrack", "-pwrack-checkers", "-pwrack-gate", "-pwrack-metrics"],
+        &["-pwrack", "-pwrack-checkers", "-pwrack-metrics", "-pwrack-runs"],
     );
     assert_eq!(rebuilt(&designs, &systems), ["wrack"], "{advice}");
     assert_eq!(rebuilt(&systems, &tests), Vec::<&str>::new(), "{advice}");

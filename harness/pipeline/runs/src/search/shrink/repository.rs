@@ -7,8 +7,11 @@ use wrack_scenario::Scenario;
 
 /// Every scenario, in order of their names.
 pub fn scenarios(designs: &Catalogue) -> Vec<Scenario> {
+    // The benchmarks include this file, and their crate lies at another depth.
+    let folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+    let folder = folders.map(|above| above.join("scenarios")).find(|folder| folder.is_dir());
     let mut files = Vec::new();
-    find(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../scenarios"), &mut files);
+    find(&folder.expect("the repository has scenarios"), &mut files);
     let read = |path: &PathBuf| {
         let text = std::fs::read_to_string(path).expect("a scenario can be read");
         let shown = path.display().to_string();
