@@ -33,8 +33,11 @@ PLACES = {
     "lib.rs": "src",
     "main.rs": "src",
 }
-# The upgrade steps of the changelog that affect the tests of examples: the old and the new code.
+# The upgrade steps of the changelog that affect the examples: the old and the new code.
 UPGRADES = {
+    "use wrack::net::": "use wrack_io::net::",
+    "wrack-clock.workspace = true\n": "",
+    "    wrack_clock::install(wrack::host_clock);\n": "",
     '"invalid  no-lost-writes"': '"INVALID  no-lost-writes"',
     """\
     assert!(
@@ -152,12 +155,12 @@ def fix(project: Path) -> None:
 
 
 def upgrade(examples: Path) -> None:
-    """Applies the upgrade steps to the tests of these examples."""
-    for test in examples.glob("*/tests/*.rs"):
-        text = test.read_text(encoding="utf-8")
+    """Applies the upgrade steps to the code and the manifests of these examples."""
+    for file in [*examples.rglob("*.rs"), *examples.glob("*/Cargo.toml")]:
+        text = file.read_text(encoding="utf-8")
         for old, new in UPGRADES.items():
             text = text.replace(old, new)
-        test.write_text(text, encoding="utf-8")
+        file.write_text(text, encoding="utf-8")
 
 
 def is_identical(project: Path, today: Path) -> bool:

@@ -87,6 +87,7 @@ pub mod fs {
     }
 }
 
+// Public only because `wrack-tokio-service` applies faults to these sockets and disks.
 #[cfg(feature = "turmoil")]
 #[doc(hidden)]
 pub mod simulated;

@@ -211,7 +211,12 @@ mod trial;
 /// Histories that other programs recorded.
 #[cfg(any(feature = "cli", not(wrack_light)))]
 pub mod history {
-    pub use wrack_importers as import;
+    /// Reads the formats that `wrack list formats` lists.
+    pub mod import {
+        pub use wrack_importers::{
+            FailedCas, Format, ImportError, Imported, Reading, by_name, read,
+        };
+    }
 }
 
 /// The kit for designs: typed calls between nodes, durable state, and ready-made nodes such as a database.
@@ -220,43 +225,42 @@ pub mod history {
 /// gets a [`Node`](kit::Node). The documentation of [`wrack_design_kit`] has an overview and an example.
 pub mod kit {
     pub use wrack_design_kit::{
-        Address, Answers, Applied, Call, Cell, DONE, Durable, FUNCTIONS, Group, GroupCommit,
-        MILLISECOND, Machine, Message, Mirror, Node, Recall, SECOND, Sessions, State, Table, Turn,
-        broker, cache, calls, crash_recovery, database, design, external, is_read, join, lease,
+        Address, Answers, Applied, Call, DONE, Durable, Group, GroupCommit, MILLISECOND, Machine,
+        Mirror, Node, Recall, SECOND, Sessions, State, Turn, broker, calls, crash_recovery,
+        database, design, external, is_read, join, lease,
     };
+
+    /// A cache on one node: rows in memory, each for its time to live.
+    pub mod cache {
+        pub use wrack_design_kit::cache::{EVICT, Fill, Lookup, run};
+    }
 }
 
 // Designs and their nodes.
+pub use wrack_history::catalogue::{
+    DesignInfo, NamedDoc, ParameterInfo, ParameterKind, Tolerance, VariantInfo,
+};
+pub use wrack_history::fact::{Fact, Reported};
+pub use wrack_history::{Settings, SmolStr, Value};
+pub use wrack_sim::{
+    Cluster, Context, Control, Cx, Design, DiskError, Flow, FlowContext, Idempotency, Node, NodeId, Reply,
+    Request, Response, Stream, Tag, Wire, timers,
+};
+
 // Workloads, models and guarantees.
 pub use wrack_checkers::{Evidence, Guarantee, Invariant, Judge};
 pub use wrack_guarantees::sequential::{Effect, Model, ModelError};
-pub use wrack_history::catalogue::{
-    Contradiction, DefaultSetting, DesignInfo, Extent, NamedDoc, ParameterInfo, ParameterKind,
-    Tolerance, VariantInfo,
-};
 pub use wrack_history::catalogue::{GuaranteeInfo, ModelInfo, WorkloadInfo};
-pub use wrack_history::fact::{Fact, FactRecord, Incident, Reported, UpdateName};
-// The results of a run.
-pub use wrack_history::{Anomaly, History, Judgement, Moment, Operation, Outcome, Run, Verdict};
-pub use wrack_history::{Setting, Settings, SmolStr, TracedMessage, Value};
-// Services.
-#[cfg(feature = "service")]
-pub use wrack_io::net;
+pub use wrack_history::fact::FactRecord;
 pub use wrack_sim::client::Argument;
 pub use wrack_sim::workloads::{Entry as Workload, Question};
-pub use wrack_sim::{
-    Cluster, Conditions, Context, Control, Cx, Design, Disk, DiskError, Flow, FlowContext,
-    Idempotency, MessageClass, Node, NodeId, Reply, Request, Response, Stream, Tag, Wire, nodes,
-    timers,
-};
+
+// The results of a run.
+pub use wrack_history::{Anomaly, History, Judgement, Moment, Operation, Outcome, Run, Verdict};
+
+// Services.
 #[cfg(feature = "service")]
 pub use wrack_tokio_service::{Host, Service};
-
-/// The wall clock of the simulated host that runs on this thread, in nanoseconds since 1970.
-#[cfg(feature = "service")]
-pub fn host_clock() -> Option<u64> {
-    wrack_tokio_service::wall_ns()
-}
 
 pub use catalogue::Catalogue;
 pub use trial::{Trial, scenario};

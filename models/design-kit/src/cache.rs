@@ -55,7 +55,6 @@ pub async fn run(node: &Node, _rules: impl Sized) {
 }
 
 /// Evicts an entry if the control [`EVICT`] has shrunk the cache, and a new key needs room.
-#[doc(hidden)]
 pub fn make_room<M, K: Ord + Clone, V>(
     cx: &FlowContext<M>,
     entries: &mut ExpiringMap<K, V>,
@@ -68,7 +67,6 @@ pub fn make_room<M, K: Ord + Clone, V>(
 }
 
 /// Evicts entries at intervals, until the control [`EVICT`] ends.
-#[doc(hidden)]
 pub async fn evict<M, K: Ord + Clone, V>(
     cx: &FlowContext<M>,
     entries: &RefCell<ExpiringMap<K, V>>,

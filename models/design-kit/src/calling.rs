@@ -53,7 +53,6 @@ impl Drop for Listening<'_> {
 
 impl Node {
     /// This timeout, or three round trips between the most distant nodes of the scenario if that is longer.
-    #[doc(hidden)]
     pub fn timeout_ns(&self, least_ns: u64) -> u64 {
         least_ns.max(self.conditions.round_trip_ns.saturating_mul(ROUND_TRIPS))
     }
@@ -79,7 +78,6 @@ impl Node {
     /// As [`call_within`](Self::call_within), but a timeout returns the future of the late answer. That future misses
     /// the answer unless it is polled at each event from then on, so await it or spawn it in a
     /// [`Background`](crate::Background) at once.
-    #[doc(hidden)]
     pub async fn call_or_late<C: Call>(
         &self,
         timeout_ns: u64,

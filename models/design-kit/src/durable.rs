@@ -73,7 +73,6 @@ impl<'a, S: State> Durable<'a, S> {
     }
 
     /// The same for a request. `None` if it is [shed](Lock::take_or_shed) from a long backlog.
-    #[doc(hidden)]
     pub async fn turn_or_shed(&self) -> Option<Turn<'_, S>> {
         Some(Turn { _locked: self.lock.take_or_shed(self.node, BACKLOG_MAX).await?, durable: self })
     }

@@ -155,7 +155,6 @@ impl Node {
 
     /// Whether a request that arrived then is long past its deadline. Its client has sent it again or has given up, so
     /// more work on it would only delay others.
-    #[doc(hidden)]
     pub fn is_abandoned(&self, arrived_ns: u64) -> bool {
         let waited_ns = self.now() - arrived_ns;
         self.conditions.client_timeout_ns.is_some_and(|timeout_ns| waited_ns / 2 > timeout_ns)

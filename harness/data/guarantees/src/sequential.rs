@@ -121,7 +121,6 @@ pub trait Model {
     }
 
     /// For explanations: every result that the step's operation may return in this state; `None` if the model cannot list them.
-    #[doc(hidden)]
     fn results(&self, _state: &Self::State, _step: &Self::Step) -> Option<Vec<Value>> {
         None
     }

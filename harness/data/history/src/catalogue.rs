@@ -41,7 +41,6 @@ pub struct Catalogue {
 pub const ANY_OTHER: &str = "…";
 
 /// The message for a missing feature of the crate `wrack`, and how to add it.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! built_without {
     ($feature:literal) => {

@@ -265,7 +265,6 @@ pub fn place(position: u64) -> String {
 
 impl Fact {
     /// Whether the node started, stopped, paused, resumed or took a role.
-    #[doc(hidden)]
     pub fn changes_status(&self) -> bool {
         matches!(
             self,

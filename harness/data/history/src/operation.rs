@@ -94,7 +94,6 @@ pub struct Operation {
 
 impl Operation {
     /// The index of its client, in a run with this number of clients. A recorded history has 0, and only sessions.
-    #[doc(hidden)]
     pub fn client(&self, clients: u32) -> u32 {
         self.session.checked_rem(clients).unwrap_or(self.session)
     }

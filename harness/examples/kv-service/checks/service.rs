@@ -11,18 +11,16 @@ use hyper::client::conn::http1;
 use hyper::header::HOST;
 use hyper_util::rt::TokioIo;
 use kv_service::{Expiry, front, store};
-use wrack::net::{TcpListener, TcpStream};
 use wrack::{
     Catalogue, Cluster, DesignInfo, Host, NodeId, Reply, Request, Service, SmolStr, Tolerance,
     Value, VariantInfo,
 };
+use wrack_io::net::{TcpListener, TcpStream};
 
 const PORT: u16 = 7_000;
 
 /// The catalogue for the scenarios of this service.
 pub fn catalogue() -> Catalogue {
-    // The service reads the system's wall clock, which must be that of the simulated host.
-    wrack_clock::install(wrack::host_clock);
     Catalogue::builtin().service::<KvService>()
 }
 
@@ -43,7 +41,7 @@ const INFO: DesignInfo = DesignInfo {
         ),
     ],
     functions: &["add", "read"],
-    guarantees: &["ASSERT", "LIN", "LOST"],
+    guarantees: &["assertions", "linearizable", "no-lost-writes"],
     tolerates: &Tolerance::any(["clock-step", "crash", "partition"]),
     nodes: |_| vec!["store".into(), "front-1".into(), "front-2".into()],
     ..DesignInfo::BLANK

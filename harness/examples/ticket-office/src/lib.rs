@@ -35,7 +35,7 @@ const INFO: DesignInfo = DesignInfo {
     ],
     roles: &["office"],
     functions: &["take"],
-    guarantees: &["LIN", "LIVE", "ONCE"],
+    guarantees: &["linearizable", "liveness", "ONCE"],
     tolerates: &Tolerance::any(["crash", "loss", "partition", "pause"]),
     nodes: |_| vec!["counter".into()],
     ..DesignInfo::BLANK

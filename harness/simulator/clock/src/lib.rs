@@ -34,33 +34,13 @@ mod threads;
     ),
     path = "glibc.rs"
 )]
-#[doc(hidden)]
 pub mod platform;
 
-use std::sync::OnceLock;
-
-#[doc(hidden)]
 pub use machine::{
     Attached, Escape, HostClock, MONOTONIC_EPOCH_NS, Machine, Owner, Target, current_host, outside,
     set_current_host, wall_ns,
 };
-#[doc(hidden)]
 pub use platform::{find_counter, link};
-
-/// The wall clock of the host that runs on the current thread, in nanoseconds since 1970; `None`
-/// selects the machine's clock. The function must not read the system time itself.
-pub type WallClock = fn() -> Option<u64>;
-
-static INSTALLED: OnceLock<WallClock> = OnceLock::new();
-
-/// Installs `clock` for all threads that belong to no simulation. Only the first call has an effect.
-///
-/// A service under Wrack does not need this call.
-#[inline]
-pub fn install(clock: WallClock) {
-    link();
-    let _ = INSTALLED.set(clock);
-}
 
 #[cfg(all(test, target_os = "linux", target_env = "gnu"))]
 mod tests;

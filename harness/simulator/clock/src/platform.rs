@@ -23,8 +23,7 @@ pub unsafe extern "C" fn clock_gettime(
 ) -> libc::c_int {
     const SECOND_NS: u64 = 1_000_000_000;
     let is_wall = matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE);
-    let simulated = || crate::wall_ns().or_else(|| crate::INSTALLED.get()?());
-    let Some(ns) = (is_wall && !at.is_null()).then(simulated).flatten() else {
+    let Some(ns) = (is_wall && !at.is_null()).then(crate::wall_ns).flatten() else {
         // SAFETY: the call that the C library would make, with the caller's own pointer.
         return unsafe { libc::syscall(libc::SYS_clock_gettime, clock, at) } as libc::c_int;
     };

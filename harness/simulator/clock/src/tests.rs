@@ -1,12 +1,11 @@
 #![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "they are what is tested")]
 
 use std::any::Any;
-use std::cell::Cell;
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use crate::{Machine, Owner, Target};
 
@@ -39,21 +38,6 @@ fn on_host<R: Send + 'static>(seed: u64, work: impl FnOnce(&Machine) -> R + Send
         work(&machine)
     };
     std::thread::spawn(run).join().unwrap()
-}
-
-#[test]
-fn an_installed_clock_is_seen_only_by_a_thread_for_which_it_has_a_time() {
-    thread_local! {
-        static HERE: Cell<Option<u64>> = const { Cell::new(None) };
-    }
-    let since_1970 = || SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-    crate::install(|| HERE.get());
-    let before = since_1970();
-    HERE.set(Some(1_500_000_000));
-    assert_eq!(since_1970(), Duration::from_millis(1_500));
-    assert!(std::thread::spawn(since_1970).join().unwrap() >= before);
-    HERE.set(None);
-    assert!(since_1970() >= before);
 }
 
 #[test]

@@ -89,7 +89,6 @@ pub trait Design: 'static {
     /// Name, parameters, variants and guarantees, for the catalogue.
     const INFO: &'static DesignInfo;
     /// The shortest of its call timeouts that grow on slow links, if it has any. Results say when that timeout has grown.
-    #[doc(hidden)]
     const CALL_TIMEOUT_NS: Option<u64> = None;
 
     /// Boots a server. It recovers everything but its cluster from its disk.
@@ -107,7 +106,6 @@ pub trait Design: 'static {
     }
 
     /// The content of a message between servers, for the trace.
-    #[doc(hidden)]
     fn message_content(message: &Self::Peer) -> MessageContent {
         MessageContent::from_value(message)
     }

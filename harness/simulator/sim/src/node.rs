@@ -120,19 +120,16 @@ pub trait Node {
     }
 
     /// The content of a message, for the trace.
-    #[doc(hidden)]
     fn message_content(message: &Self::Message) -> MessageContent {
         MessageContent::from_value(message)
     }
 
     /// How its messages carry requests and responses, if they do.
-    #[doc(hidden)]
     fn client_protocol() -> Option<ClientProtocol<Self::Message>> {
         None
     }
 
     /// For a client: the numbers of the requests that it expects this server to answer.
-    #[doc(hidden)]
     fn awaited_from(&self, _server: NodeId) -> Vec<u64> {
         Vec::new()
     }
@@ -805,7 +802,6 @@ impl<'a, M, T> Context<'a, M, T> {
     }
 
     /// True time, for measurements about the node. Its behaviour must not depend on this.
-    #[doc(hidden)]
     pub fn true_ns(&self) -> u64 {
         self.clocks.true_ns()
     }

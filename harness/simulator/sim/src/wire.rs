@@ -64,7 +64,6 @@ pub enum Wire<P> {
 
 impl<P> Wire<P> {
     /// Its kind and its operations, for the trace. `of_peer` gives those of a message between nodes.
-    #[doc(hidden)]
     pub fn describe(&self, of_peer: fn(&P) -> TracedMessage) -> TracedMessage {
         match self {
             Self::Request(request) => {
@@ -76,7 +75,6 @@ impl<P> Wire<P> {
     }
 
     /// Its content, for the trace. `of_peer` gives that of a message between nodes.
-    #[doc(hidden)]
     pub fn content(&self, of_peer: fn(&P) -> MessageContent) -> MessageContent {
         match self {
             Self::Request(request) => request.content(),
@@ -110,7 +108,6 @@ const ENCODED_BYTES: usize = 64;
 
 impl Request {
     /// Its content, for the trace.
-    #[doc(hidden)]
     pub fn content(&self) -> MessageContent {
         let term = Serialised::from_value(self).term.pack();
         MessageContent::Request { number: self.number, function: self.function.clone(), term }

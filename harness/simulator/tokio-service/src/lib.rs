@@ -46,7 +46,6 @@ use wrack_sim::{Cluster, NodeId, Reply, Request};
 pub use engine::Runtime;
 pub use run::{HOSTS_MAX, Setup, start};
 pub use watchdog::{Pulse, Stall, watch};
-pub use wrack_clock::wall_ns;
 
 /// A Rust service under test.
 pub trait Service: 'static {

@@ -62,32 +62,27 @@ pub struct Derived<'a> {
 
 impl<'a> Derived<'a> {
     /// For a run in which these sessions made the final reads, and no others.
-    #[doc(hidden)]
     pub fn with_final_sessions(sessions: Range<u32>) -> Self {
         Self { final_sessions: Some(sessions), ..Self::default() }
     }
 
     /// The same, with this number of clients.
-    #[doc(hidden)]
     pub fn with_clients(self, clients: u32) -> Self {
         Self { clients, ..self }
     }
 
     /// The same, and says whether the nodes are programs that record no effects.
-    #[doc(hidden)]
     pub fn of_black_box(self, is_black_box: bool) -> Self {
         Self { is_black_box, ..self }
     }
 
     /// The same, with what Wrack observed of these programs.
-    #[doc(hidden)]
     pub fn with_events(self, events: &'a [Event]) -> Self {
         Self { events, ..self }
     }
 
     /// The same, with the facts of a run and the nodes of the store that has the data. They decide no verdict, but show
     /// which of two conflicting operations is the wrong one.
-    #[doc(hidden)]
     pub fn with_store(self, facts: &'a [FactRecord], nodes: Range<NodeIndex>) -> Self {
         Self { store: Some((facts, nodes)), ..self }
     }

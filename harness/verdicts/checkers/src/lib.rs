@@ -114,7 +114,6 @@ pub trait Invariant {
     /// Judges all facts that it has processed. `nodes` contains the names of the nodes by index.
     fn judgement(&mut self, nodes: &[SmolStr]) -> Judgement;
     /// Like [`Self::judgement`], for invariants whose anomalies name the operations of `history`.
-    #[doc(hidden)]
     fn judgement_with_history(&mut self, nodes: &[SmolStr], _history: &History) -> Judgement {
         self.judgement(nodes)
     }

@@ -92,9 +92,7 @@ fn sleep(time: Option<&timespec>, is_absolute: bool) -> bool {
 
 pub(super) unsafe extern "C" fn clock_gettime(clock: clockid_t, at: *mut timespec) -> c_int {
     let simulated = match clock {
-        libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => {
-            crate::wall_ns().or_else(|| crate::INSTALLED.get()?())
-        }
+        libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => crate::wall_ns(),
         _ if is_monotonic(clock) => {
             with_time(|machine, host| MONOTONIC_EPOCH_NS + machine.clock(host).read_monotonic())
         }
