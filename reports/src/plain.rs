@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use askama::filters::Escaper;
 
 /// The escaper of the HTML templates; `askama.toml` names it.
@@ -92,12 +93,9 @@ fn percent_encoded(text: &str, special: &str) -> String {
 
 /// A path as a part of a URL (RFC 3986).
 pub(crate) fn url_path(path: &str) -> String {
-    let one = |byte: u8| match byte {
-        b'\\' => "/".into(),
-        _ if byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte) => char::from(byte).into(),
-        _ => format!("%{byte:02X}"),
-    };
-    path.bytes().map(one).collect()
+    const ENCODED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'/');
+    utf8_percent_encode(&path.replace('\\', "/"), ENCODED).to_string()
 }
 
 /// The value of a label in OpenMetrics.

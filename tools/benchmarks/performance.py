@@ -20,6 +20,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+ROOT = Path(__file__).resolve().parents[2]
+WRACK_DEV = ["cargo", "run", "--quiet", "--release", "--package=wrack-dev", "--"]
 CALM = Path(__file__).resolve().parent / "virtual/calm.toml"
 # Reads of lists and grow-only sets return all elements, so their files grow with the square.
 HISTORIES = {
@@ -107,7 +109,9 @@ def histories(wrack: str) -> Rows:
         file = Path(f"{model}.jsonl")
         keys = 1000 if model in ("rw-register", "list-append") else 1
         size = [f"--operations={operations}", f"--keys={keys}"]
-        measure([wrack, "generate-history", model, *size, f"--out={file}"])
+        with file.open("wb") as history:
+            command = [*WRACK_DEV, "generate-history", model, *size]
+            subprocess.run(command, cwd=ROOT, stdout=history, check=True)
         cost = measure([wrack, "check", str(file), "--model", model])
         yield [f"`{model}`", f"{operations:,}", f"{file.stat().st_size // 10**6} MB", *cost.cells()]
         file.unlink()

@@ -5,6 +5,7 @@
 set -euo pipefail
 
 wrack=$1
+dev=$(dirname "$0")/../dev/Cargo.toml
 sizes=("${@:2}")
 [ ${#sizes[@]} -gt 0 ] || sizes=(10000 100000 1000000 3000000)
 folder=$(mktemp -d)
@@ -22,7 +23,8 @@ for kind in register cas-register queue stack set counter log mutex rw-register 
     case $kind in rw-register | list-append) keys=1000 ;; esac
     for operations in "${sizes[@]}"; do
         case $kind in list | g-set) [ "$operations" -le 10000 ] || { printf ' |'; continue; } ;; esac
-        "$wrack" generate-history "$kind" --operations "$operations" --keys "$keys" --out "$history" > "$folder/out"
+        cargo run --quiet --release --manifest-path "$dev" -- \
+            generate-history "$kind" --operations "$operations" --keys "$keys" > "$history"
         megabytes=$(($(stat -c %s "$history") / 1000000))
         # The table shows the exit code of a check that is not valid.
         status=0

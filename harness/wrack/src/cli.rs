@@ -22,7 +22,7 @@ use clap_complete::Shell;
 pub use catalogue::{Kind, References, SchemaKind, Scoreboard};
 pub use gameday::{GAMEDAY_OUT, Gameday, GamedayBrief, GamedayPage, GamedayRun};
 pub use histories::{
-    BY_FUNCTIONS, Check, FailedCas, GenerateHistory, HistoryKind, Layout, VerifyCertificate,
+    BY_FUNCTIONS, Check, FailedCas, Layout, VerifyCertificate,
     VersionOrder,
 };
 pub use maelstrom::{Concurrency, LatencyDist, Maelstrom, MaelstromTest, Nemesis, TimeKind};
@@ -156,12 +156,6 @@ pub enum Command {
     VerifyCertificate(VerifyCertificate),
     /// Run twice, the second time in another process, and show the first event that differs
     VerifyDeterminism(VerifyDeterminism),
-    /// Generate a history with a known verdict, to test or measure a checker
-    ///
-    /// Clients in a closed loop use atomic objects, so the history is linearizable. With --mutate, one result is
-    /// replaced so that no order explains it; the first line of the file names it and the reason. The same arguments
-    /// give the same bytes on every machine. For a key-value store, use `register --keys N`.
-    GenerateHistory(GenerateHistory),
     /// Write the HTML report of a stored result or sweep
     Report {
         /// Folder of the result or sweep

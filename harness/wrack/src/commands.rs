@@ -12,7 +12,6 @@ mod files;
 mod follow;
 mod gameday;
 mod gate;
-mod generate;
 mod init;
 mod keep;
 mod list;
@@ -102,7 +101,6 @@ pub fn dispatch(designs: &Catalogue) -> Result<Exit, Failure> {
         Command::Schema { what } => files::schema(designs, what),
         Command::VerifyCertificate(options) => certificate::verify(designs, &options),
         Command::VerifyDeterminism(verify) => determinism::verify(designs, &verify),
-        Command::GenerateHistory(generate) => generate::generate(&generate),
         Command::Report { result, baseline, out } => {
             report::report(&result, baseline.as_deref(), out.as_deref())
         }

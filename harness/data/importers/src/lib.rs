@@ -43,8 +43,6 @@ mod records;
 mod sessions;
 mod source;
 mod spelling;
-mod synth_lin;
-mod synth_txn;
 mod table;
 mod transactions;
 mod unfold;
@@ -63,7 +61,6 @@ use parts::Part;
 pub use parts::{Recorded, read_parts};
 use recorder::Recorder;
 use source::{Place, Source, small};
-#[doc(hidden)]
 pub use unused::assumption as unused;
 use vocabulary::Vocabulary;
 use wrack_history::check::Recording;
@@ -73,15 +70,12 @@ use wrack_history::duration;
 use wrack_history::history::History;
 use wrack_history::value::Value;
 use wrack_redaction::Redactor;
-#[doc(hidden)]
 pub use zstd::Frames as ZstdFrames;
 
 /// All formats, in the order in which they are tried if the format is not given. A more specific
 /// format precedes a more general one.
 pub const ALL: &[&Format] = &[
     &wrack::FORMAT,
-    &synth_txn::FORMAT,
-    &synth_lin::FORMAT,
     &etcd::FORMAT,
     &jepsen_log::FORMAT,
     &plume::FORMAT,
@@ -217,7 +211,6 @@ impl Imported {
     /// States the error of the clocks, for a check that allows for it. The times stay as recorded.
     ///
     /// Errors: some events have no time.
-    #[doc(hidden)]
     pub fn assume_clock_error(&mut self, error_ns: u64) -> Result<(), String> {
         if self.assumed.iter().any(|said| said.name == "times") {
             return Err("some events have no time, so a clock error cannot be applied".into());

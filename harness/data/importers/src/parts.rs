@@ -124,7 +124,6 @@ impl Recorded {
     }
 
     /// Whether a built-in model has all functions of the history.
-    #[doc(hidden)]
     pub fn fits(&self, model: &str) -> bool {
         guess::fits(model, &self.part.history().operations)
     }
@@ -135,7 +134,6 @@ impl Recorded {
     }
 
     /// Accepts reads of registers that return lists of concurrent values.
-    #[doc(hidden)]
     pub fn allow_siblings(&mut self) {
         if let Part::Recorded(recorder) = &mut self.part {
             recorder.has_siblings = true;

@@ -69,11 +69,8 @@ fn formats_are_found_by_name_and_by_their_first_bytes() {
     assert_eq!(by_name("yaml").map(|format| format.name), None);
     let check = |text, expected| assert_eq!(recognised(text), Some(expected), "{text}");
     check("{\"format\":\"wrack-history\",\"version\":1}\n", "wrack");
-    check("{\"meta\": {\"linearizable\": true}}\n", "synth-lin");
     check("one\nINFO  jepsen.util - 0\t:invoke\t:read\tnil\n", "jepsen-log");
     check("{:process 0, :type :ok, :f :get, :key \"0\"}", "porcupine-kv");
-    check("{\"meta\": {\"consistent\": {}}}\n", "synth-txn");
-    check("{\"p\":0,\"c\":0,\"r\":1,\"s\":\"ok\",\"t\":[]}\n", "synth-txn");
     check("\n w(0,1,1,-1)\n", "plume");
     check("w 0 1\n=====", "awdit");
     check("[ {\"type\": \"ok\", \"f\": 1}]", "jepsen-json");
@@ -94,7 +91,7 @@ fn an_empty_file_is_read_only_if_its_format_is_named() {
         "register",
         " \n",
         "f:1:1: the file is empty, so its format cannot be recognised: set it with --from: wrack, \
-         synth-txn, synth-lin, etcd-robustness, jepsen-log, plume, dbcop, awdit, porcupine-kv, jepsen-json, \
+         etcd-robustness, jepsen-log, plume, dbcop, awdit, porcupine-kv, jepsen-json, \
          records, csv, jepsen-edn",
     );
     for format in ALL.iter().filter(|format| !["dbcop", "wrack"].contains(&format.name)) {

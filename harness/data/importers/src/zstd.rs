@@ -74,7 +74,7 @@ mod tests {
         let once = read(SAMPLE).unwrap();
         let skipped = [&[0x50, 0x2a, 0x4d, 0x18, 3, 0, 0, 0], &b"abc"[..]].concat();
         let twice = read(&[SAMPLE, &skipped, SAMPLE, &skipped].concat()).unwrap();
-        assert!(once.lines().count() > 1_000 && twice == once.repeat(2));
+        assert!(once.lines().count() == 1_000 && twice == once.repeat(2));
     }
 
     #[test]

@@ -32,13 +32,13 @@ const SAMPLES: &[(&str, &str, &str)] = &[
     ("etcd-stale.edn", "cas-register", "jepsen-edn"),
     ("kv-fresh.txt", "kv", "porcupine-kv"),
     ("kv-stale.txt", "kv", "porcupine-kv"),
-    ("cas-dup5-c4-n1000-bad.jsonl.gz", "cas-register", "synth-lin"),
-    ("queue-c4-n1000-ok.jsonl.zst", "queue", "synth-lin"),
-    ("set20-c8-n1000-ok.jsonl", "set", "synth-lin"),
+    ("cas-dup5-c4-n1000-bad.jsonl.gz", "cas-register", "records"),
+    ("queue-c4-n1000-ok.jsonl.zst", "queue", "records"),
+    ("set20-c8-n1000-ok.jsonl", "set", "records"),
     ("maelstrom-lk-proxy.edn", "cas-register", "jepsen-edn"),
     ("mm-lk-seq.json", "cas-register", "jepsen-json"),
-    ("rw-write-skew-t0.jsonl", "rw-register", "synth-txn"),
-    ("la-fractured-read-t0-init.jsonl", "list-append", "synth-txn"),
+    ("rw-write-skew-t0.jsonl", "rw-register", "records"),
+    ("la-fractured-read-t0-init.jsonl", "list-append", "records"),
     ("la-G1c-circular-t0-init.edn", "list-append", "jepsen-edn"),
     ("rw-G1a-aborted-read-t0-init.plume.txt", "rw-register", "plume"),
     ("lost-update.plume.txt", "rw-register", "plume"),
@@ -106,14 +106,8 @@ fn assumptions_are_reported() {
         ]
     );
     assert_eq!(
-        told("cas-dup5-c4-n1000-bad.jsonl.gz"),
-        [
-            "format=\"synth-lin\"",
-            "model=\"cas-register\"",
-            "initial=0",
-            "failed_cas=\"observed\"",
-            "keys=\"none\"",
-        ]
+        told("lost-update.plume.txt"),
+        ["format=\"plume\"", "model=\"rw-register\"", "initial=0", "times=\"sessions\""]
     );
     assert_eq!(
         told("maelstrom-lk-proxy.edn"),

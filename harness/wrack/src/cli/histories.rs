@@ -8,7 +8,7 @@ use wrack_history::duration;
 
 use super::Format;
 use super::level::LevelParser;
-use super::values::{seed, time};
+use super::values::time;
 
 /// In place of a model: chosen by the functions in the history.
 pub const BY_FUNCTIONS: &str = "by-functions";
@@ -166,63 +166,4 @@ pub enum VersionOrder {
     Any,
     /// In addition, a write that was acknowledged before another one began is the older version
     Acknowledged,
-}
-
-#[derive(Debug, Args)]
-pub struct GenerateHistory {
-    /// Type of the objects
-    #[arg(value_enum)]
-    pub kind: HistoryKind,
-    /// Number of operations
-    #[arg(long, value_name = "N", default_value_t = 1_000)]
-    pub operations: u32,
-    /// Number of clients, and so of concurrent operations
-    #[arg(long, value_name = "N", default_value_t = 8)]
-    pub clients: u32,
-    /// Number of objects
-    #[arg(long, value_name = "N", default_value_t = 1)]
-    pub keys: u32,
-    /// Number of distinct values that registers get (by default all are unique), or of elements of sets (by default 20)
-    #[arg(long, value_name = "N")]
-    pub values: Option<u32>,
-    /// Number of writing operations that never return
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    pub doubtful: u32,
-    /// Replace one result in the middle by a wrong one
-    #[arg(long)]
-    pub mutate: bool,
-    /// Seed
-    #[arg(long, value_name = "N", default_value_t = 0, value_parser = seed)]
-    pub seed: u64,
-    /// Output file; by default standard output
-    #[arg(long, value_name = "FILE")]
-    pub out: Option<PathBuf>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum HistoryKind {
-    /// read, write
-    Register,
-    /// read, write, cas
-    CasRegister,
-    /// append, read
-    List,
-    /// enqueue, dequeue
-    Queue,
-    /// push, pop
-    Stack,
-    /// add, remove, contains
-    Set,
-    /// add, read; reads return all elements, so use at most 10,000 operations
-    GSet,
-    /// add, read
-    Counter,
-    /// append, read
-    Log,
-    /// acquire, release
-    Mutex,
-    /// Transactions of append and r, on --keys keys at a time
-    ListAppend,
-    /// Transactions of w and r, on --keys keys at a time
-    RwRegister,
 }

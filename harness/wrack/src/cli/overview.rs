@@ -31,7 +31,7 @@ Work as a team:
 
 Stored results:   report, export, diff, merge, verify-certificate
 Editor and shell: schema, completions, man
-For maintainers:  scoreboard, references, matrix, verify-determinism, generate-history
+Test a design:    scoreboard, references, matrix, verify-determinism
 
 Options:
 {options}

@@ -44,7 +44,6 @@ pub enum Kind {
     JobSummary,
     CodeQuality,
     Certificate,
-    GeneratedHistory,
     /// A generated scenario that nobody has edited.
     Scenario,
     /// An export in any format, so that a script can reuse one file for several formats.
@@ -103,7 +102,6 @@ impl Kind {
             Self::JobSummary => starts("##wrackgate"),
             Self::CodeQuality => head == "[]" || is_code_quality(head),
             Self::Certificate => starts("{") && has(r#""format":"wrack-certificate-"#),
-            Self::GeneratedHistory => Self::History.matches(head) && has(r#","truth":{"model":"#),
             Self::Export => {
                 let is_openmetrics = starts("#TYPEwrack_");
                 let is_otlp = has_keys(&["resourceSpans"]) && has("\"wrack.scenario\"");
@@ -144,7 +142,6 @@ impl Kind {
             | Self::JobSummary
             | Self::CodeQuality => "a report from Wrack's gate",
             Self::Certificate => "a Wrack certificate",
-            Self::GeneratedHistory => "a generated history",
             Self::Scenario => "an unedited scenario that Wrack generated",
             Self::Export => "a Wrack export",
             Self::New => "an output of this command",

@@ -28,7 +28,6 @@ pub fn verify_outputs(command: &Command) -> Result<(), Failure> {
         Command::Replay(replay) if replay.causes && results::folder_at(&replay.path).is_dir() => {
             verify_folder(results::folder_at(&replay.path))
         }
-        Command::GenerateHistory(generate) => file(generate.out.as_deref(), Kind::GeneratedHistory),
         Command::Report { out, .. } => file(out.as_deref(), Kind::Page),
         Command::Export(export) => file(export.out.as_deref(), Kind::Export),
         // These two check their outputs themselves.

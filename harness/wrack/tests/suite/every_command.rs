@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use wrack_sim::workloads::generated::{Kind, Shape};
+
 use crate::manual::commands::commands;
-use crate::program::{BLIND, TWO_SERVICES, run_in, write};
+use crate::program::{BLIND, TWO_SERVICES, generated_history, run_in, write};
 
 /// Each command with its exit code and a part of its output. Later commands read what earlier commands wrote.
 const STEPS: &[(&str, i32, &str)] = &[
@@ -22,8 +24,6 @@ const STEPS: &[(&str, i32, &str)] = &[
     ("diff wrack-out/two/reference/0 wrack-out/two/blind_rmw/0", 1, "blind_rmw"),
     ("report wrack-out/two/blind_rmw/0 --out again.html", 0, "again.html"),
     ("export openmetrics wrack-out/two/blind_rmw/0", 0, "# EOF"),
-    ("generate-history register --operations 50 --out good.jsonl", 0, "good.jsonl"),
-    ("generate-history register --operations 50 --mutate --out bad.jsonl", 0, "bad.jsonl"),
     ("check bad.jsonl --model register", 1, "INVALID"),
     ("check good.jsonl --model register --certificate proof.json", 0, "valid"),
     ("verify-certificate proof.json good.jsonl", 0, "verified"),
@@ -43,6 +43,9 @@ const WITH_OWN_TESTS: [&str; 3] = ["gameday", "maelstrom", "play"];
 fn each_command_works_once() {
     let folder = tempfile::tempdir().unwrap();
     write(&folder, "two.toml", [TWO_SERVICES, BLIND].concat());
+    let good = Shape { seed: 0, ..Shape::plain(Kind::Register, 50) };
+    write(&folder, "good.jsonl", generated_history(good));
+    write(&folder, "bad.jsonl", generated_history(Shape { mutated: true, ..good }));
     for (command, code, output) in STEPS {
         run_in(&folder, &Vec::from_iter(command.split(' '))).exits(*code).says(output);
     }

@@ -2,7 +2,9 @@
 
 use std::fmt::Write;
 
-use crate::program::{check_text, run};
+use wrack_sim::workloads::generated::{Kind, Shape};
+
+use crate::program::{check_text, generated_history, run};
 
 /// Consecutive operations in EDN: process, function, argument and result.
 fn edn(operations: &[(u32, &str, &str, &str)], timed: bool) -> String {
@@ -304,7 +306,7 @@ fn a_check_that_reaches_its_time_limit_is_unknown() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("h.jsonl");
     let path = path.to_str().unwrap();
-    run(&["generate-history", "rw-register", "--operations", "20000", "--out", path]).exits(0);
+    std::fs::write(path, generated_history(Shape::plain(Kind::RwRegister, 20_000))).unwrap();
     run(&["check", path, "--model", "rw-register", "--time-limit", "1ms"])
         .exits(2)
         .prints("the time limit of 1ms expired while reading");
@@ -314,14 +316,16 @@ fn a_check_that_reaches_its_time_limit_is_unknown() {
     assert_eq!((ran.code, &json["verdict"]), (2, &"unknown".into()));
 }
 
-/// Generated histories are valid, and with `--mutate` invalid.
+/// Generated histories are valid, and mutated ones invalid.
 #[test]
 fn generated_histories_get_their_known_verdict() {
-    for kind in ["g-set", "counter", "log", "mutex", "queue", "cas-register"] {
-        for (wrong, code) in [(&[][..], 0), (&["--mutate"][..], 1)] {
-            let made = ["generate-history", kind, "--operations", "400", "--keys", "2"];
-            let made = run(&[&made[..], wrong].concat());
-            check_text("a.jsonl", &made.out, &["--model", kind]).exits(code);
+    let kinds =
+        [Kind::GrowingSet, Kind::Counter, Kind::Log, Kind::Mutex, Kind::Queue, Kind::CasRegister];
+    for kind in kinds {
+        for (mutated, code) in [(false, 0), (true, 1)] {
+            let shape = Shape { keys: 2, mutated, seed: 0, ..Shape::plain(kind, 400) };
+            let history = generated_history(shape);
+            check_text("a.jsonl", &history, &["--model", kind.model()]).exits(code);
         }
     }
 }

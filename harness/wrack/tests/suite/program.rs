@@ -6,6 +6,8 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use wrack_sim::workloads::generated::{Shape, generate};
+
 /// The root of the workspace.
 pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap()
@@ -133,6 +135,14 @@ pub fn write(folder: impl AsRef<Path>, name: &str, text: impl AsRef<[u8]>) -> St
     std::fs::create_dir_all(Path::new(&path).parent().unwrap()).unwrap();
     std::fs::write(&path, text).unwrap();
     path
+}
+
+/// A history of this shape, as `wrack-dev generate-history` prints it.
+pub fn generated_history(shape: Shape) -> String {
+    let made = generate(&shape).unwrap();
+    let mut text = Vec::new();
+    wrack_history::codec::write_with_truth(&made.history, made.truth, &mut text).unwrap();
+    String::from_utf8(text).unwrap()
 }
 
 /// Writes a scenario of these sections, and returns its path as an argument.

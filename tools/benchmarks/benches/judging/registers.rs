@@ -3,7 +3,7 @@
 //! ```text
 //! RAYON_NUM_THREADS=1 cargo bench -p wrack-benchmarks --bench judging -- "registers|recorded"
 //! ```
-//! `wrack_sim::workloads::generated` generates the histories, and `wrack generate-history` writes the
+//! `wrack_sim::workloads::generated` generates the histories, and `wrack-dev generate-history` prints the
 //! same ones to files. If `WRACK_CONFORMANCE_DATA` names a folder, the benchmark also reads
 //! recorded histories of other projects from it.
 

@@ -16,7 +16,10 @@ use std::path::{Path, PathBuf};
 
 #[path = "levels.rs"]
 mod levels;
+#[path = "../../../../../tools/dev/src/synthetic.rs"]
+mod synthetic;
 
+use flate2::read::GzDecoder;
 use wrack_history::Value;
 use wrack_importers::{FailedCas, ImportError, Imported, Reading};
 
@@ -57,6 +60,17 @@ impl Case {
             let file = File::open(path).expect("it was found");
             (path.to_string_lossy().into_owned(), BufReader::new(file))
         };
+        if self.name.starts_with("synthetic/") && self.name.contains(".jsonl") {
+            let (name, file) = open(&self.path);
+            let mut records = Vec::new();
+            let converted = if name.ends_with(".gz") {
+                synthetic::convert(BufReader::new(GzDecoder::new(file)), &mut records)
+            } else {
+                synthetic::convert(file, &mut records)
+            };
+            converted.unwrap_or_else(|error| panic!("{name}: {error}"));
+            return wrack_importers::read(&name, records.as_slice(), &self.reading());
+        }
         if !self.path.is_dir() {
             let (name, file) = open(&self.path);
             return wrack_importers::read(&name, file, &self.reading());
@@ -192,11 +206,10 @@ const FAMILIES: &[Family] = &[
     family("histories/mm-runs/lk-", "cas-register"),
     family("histories/mm-runs/x-lk-", "cas-register"),
     family("synthetic/synth-lin/append", "list"),
-    family("synthetic/synth-lin/cas", "cas-register"),
-    // The initial value and the meaning of a failed cas are defaults of the format.
-    family("synthetic/synth-lin/kv", "kv"),
+    Family { initial: zero, ..family("synthetic/synth-lin/cas", "cas-register") },
+    Family { initial: zero, ..family("synthetic/synth-lin/kv", "kv") },
     family("synthetic/synth-lin/queue", "queue"),
-    family("synthetic/synth-lin/reg", "register"),
+    Family { initial: zero, ..family("synthetic/synth-lin/reg", "register") },
     family("synthetic/synth-lin/set", "set"),
     family("synthetic/synth-lin/stack", "stack"),
 ];

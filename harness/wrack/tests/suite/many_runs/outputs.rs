@@ -6,10 +6,11 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use tempfile::TempDir;
+use wrack_sim::workloads::generated::{Kind, Shape};
 
-use crate::program::{BLIND, Ran, TWO_SERVICES, files_below, run_in, wrack, write};
+use crate::program::{BLIND, Ran, TWO_SERVICES, files_below, generated_history, run_in, wrack, write};
 
-const GENERATE: &str = "generate-history register --operations 4";
+const EXPORT: &str = "export grafana wrack-out/two/reference/0";
 const RESULT: &str = "wrack-out/two/reference/0";
 /// A command with this many seeds only ends if it is refused.
 const ENDLESS: &str = "--jobs 1 --seeds 0..1000000000";
@@ -38,9 +39,8 @@ fn command(folder: &TempDir, words: &str) -> Command {
 fn tier_ci_a_flag_replaces_its_own_output_and_nothing_else() {
     let folder = project();
     go(&folder, "run two.toml").exits(0);
-    go(&folder, &format!("{GENERATE} --out small.jsonl")).exits(0);
+    write(&folder, "small.jsonl", generated_history(Shape::plain(Kind::Register, 4)));
     let mut commands = vec![
-        format!("{GENERATE} --out"),
         "check small.jsonl --report".into(),
         "check small.jsonl --certificate".into(),
         "gate two.toml --seeds 0..1 --write-baseline".into(),
@@ -139,22 +139,24 @@ fn links_and_permissions_survive_a_second_gate() {
 #[test]
 fn a_named_pipe_receives_the_output() {
     let folder = project();
+    go(&folder, "run two.toml").exits(0);
     let pipe = folder.path().join("pipe");
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     let reader = Command::new("cat").arg(&pipe).stdout(Stdio::piped()).spawn().unwrap();
-    go(&folder, &format!("{GENERATE} --out pipe")).exits(0);
+    go(&folder, &format!("{EXPORT} --out pipe")).exits(0);
     assert!(pipe.metadata().unwrap().file_type().is_fifo());
-    assert_eq!(reader.wait_with_output().unwrap().stdout, go(&folder, GENERATE).out.as_bytes());
+    assert_eq!(reader.wait_with_output().unwrap().stdout, go(&folder, EXPORT).out.as_bytes());
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn a_link_to_standard_output_appends_to_a_redirected_log() {
     let folder = project();
+    go(&folder, "run two.toml").exits(0);
     symlink("/proc/self/fd/1", folder.path().join("stdout")).unwrap();
     let log = File::options().append(true).open(write(&folder, "log", "earlier\n")).unwrap();
-    Ran::of(command(&folder, &format!("{GENERATE} --out stdout")).stdout(log)).exits(0);
-    assert_eq!(read(&folder, "log"), format!("earlier\n{}", go(&folder, GENERATE).out));
+    Ran::of(command(&folder, &format!("{EXPORT} --out stdout")).stdout(log)).exits(0);
+    assert_eq!(read(&folder, "log"), format!("earlier\n{}", go(&folder, EXPORT).out));
 }
 
 /// Every write to a datagram socket without a peer fails, and not with the error of a closed pipe.
