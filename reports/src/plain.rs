@@ -6,8 +6,8 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use askama::filters::Escaper;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 /// The escaper of the HTML templates; `askama.toml` names it.
 #[derive(Clone, Copy)]

@@ -21,10 +21,7 @@ use clap_complete::Shell;
 
 pub use catalogue::{Kind, References, SchemaKind, Scoreboard};
 pub use gameday::{GAMEDAY_OUT, Gameday, GamedayBrief, GamedayPage, GamedayRun};
-pub use histories::{
-    BY_FUNCTIONS, Check, FailedCas, Layout, VerifyCertificate,
-    VersionOrder,
-};
+pub use histories::{BY_FUNCTIONS, Check, FailedCas, Layout, VerifyCertificate, VersionOrder};
 pub use maelstrom::{Concurrency, LatencyDist, Maelstrom, MaelstromTest, Nemesis, TimeKind};
 pub use new_files::{CiSystem, Init, New};
 pub use overrides::Overrides;

@@ -243,8 +243,8 @@ pub use wrack_history::catalogue::{
 pub use wrack_history::fact::{Fact, Reported};
 pub use wrack_history::{Settings, SmolStr, Value};
 pub use wrack_sim::{
-    Cluster, Context, Control, Cx, Design, DiskError, Flow, FlowContext, Idempotency, Node, NodeId, Reply,
-    Request, Response, Stream, Tag, Wire, timers,
+    Cluster, Context, Control, Cx, Design, DiskError, Flow, FlowContext, Idempotency, Node, NodeId,
+    Reply, Request, Response, Stream, Tag, Wire, timers,
 };
 
 // Workloads, models and guarantees.

@@ -8,7 +8,9 @@ use std::process::{Child, Command, Stdio};
 use tempfile::TempDir;
 use wrack_sim::workloads::generated::{Kind, Shape};
 
-use crate::program::{BLIND, Ran, TWO_SERVICES, files_below, generated_history, run_in, wrack, write};
+use crate::program::{
+    BLIND, Ran, TWO_SERVICES, files_below, generated_history, run_in, wrack, write,
+};
 
 const EXPORT: &str = "export grafana wrack-out/two/reference/0";
 const RESULT: &str = "wrack-out/two/reference/0";
