@@ -226,7 +226,7 @@ pub mod history {
 pub mod kit {
     pub use wrack_design_kit::{
         Address, Answers, Applied, Call, DONE, Durable, Group, GroupCommit, MILLISECOND, Machine,
-        Mirror, Node, Recall, SECOND, Sessions, State, Turn, broker, calls, crash_recovery,
+        Mirror, Node, Recall, SECOND, Sessions, State, Table, Turn, broker, calls, crash_recovery,
         database, design, external, is_read, join, lease,
     };
 
