@@ -35,7 +35,7 @@ impl Traffic {
 
 /// For how long requests were counted, up to `end_ns`. Requests during start-up are not counted, so including that time
 /// would understate the request rate, and with it the budget.
-pub(crate) fn counted_ns(run: &Run, end_ns: u64) -> u64 {
+pub fn counted_ns(run: &Run, end_ns: u64) -> u64 {
     let from_ns = run.demand.as_ref().map_or(0, |demand| demand.from_ns);
     end_ns.min(run.phases.quiet_end_ns).saturating_sub(from_ns)
 }

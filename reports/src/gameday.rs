@@ -3,6 +3,8 @@
 mod board;
 pub(crate) mod brief;
 mod changes;
+mod choices;
+mod comparison;
 mod dashboard;
 mod events;
 mod evidence;
@@ -11,13 +13,10 @@ mod logs;
 mod overview;
 pub mod play;
 pub(crate) mod postmortem;
-mod remedies;
 pub(crate) mod report;
 mod reveal;
 pub(crate) mod step_page;
 mod system;
-
-use std::borrow::Cow;
 
 use wrack_history::Run;
 use wrack_history::gameday::Standing;
@@ -26,8 +25,9 @@ use wrack_scenario::Playlist;
 use crate::html::frame::{Group, hash};
 use crate::html::mark::Mark;
 use crate::html::panel::{Audience, Panel};
-pub use evidence::Evidence;
-pub use figures::Recording;
+use choices::Choice;
+use evidence::Evidence;
+use figures::Recording;
 
 /// The number of steps that a page lists when it opens.
 const LISTED_MAX: usize = 20;
@@ -38,21 +38,16 @@ pub struct StepRuns {
     pub index: usize,
     /// The example among its seeds.
     pub run: Run,
+    /// The charts and metrics of the example.
+    pub recording: Recording,
+    /// Its actions. Only the facilitator's page shows what they do.
+    pub actions: Vec<Choice>,
     /// Its remedies, with the seed of the example.
-    pub remedies: Vec<RemedyRun>,
+    pub remedies: Vec<Choice>,
     /// The root cause in plain words.
     pub answer: String,
     /// The diagram and the logs of a design on the simulator.
     pub evidence: Option<Evidence>,
-}
-
-impl StepRuns {
-    fn recording(&self) -> Cow<'_, Recording> {
-        match &self.evidence {
-            Some(evidence) => Cow::Borrowed(&evidence.recording),
-            None => Cow::Owned(Recording::of_result(&self.run)),
-        }
-    }
 }
 
 /// What all pages of a day have in common, and those of no other day. It contains nothing that the team must not know.
@@ -65,14 +60,6 @@ fn identity(path: &str, title: &str) -> String {
 pub fn is_of_another_day(html: &str, playlist: &Playlist) -> bool {
     html.contains("<body class=\"of-gameday\">")
         && !html.contains(&format!("data-day=\"{}\"", identity(&playlist.path, &playlist.title)))
-}
-
-/// A remedy of a step.
-pub struct RemedyRun {
-    /// The choice that the team sees.
-    pub title: String,
-    /// Its run, or why it has none.
-    pub run: Result<Run, String>,
 }
 
 /// For whom a page of a step is.

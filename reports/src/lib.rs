@@ -46,9 +46,7 @@ pub use gameday::play;
 pub use gameday::postmortem::page as gameday_postmortem;
 pub use gameday::report::page as gameday_report;
 pub use gameday::step_page::{of_facilitator as gameday_facilitator, of_team as gameday_dashboard};
-pub use gameday::{
-    Evidence, Reader as GamedayReader, Recording, RemedyRun, StepRuns, is_of_another_day,
-};
+pub use gameday::{Reader as GamedayReader, StepRuns, is_of_another_day};
 pub use gate::GateLocations;
 pub use gate::annotations::lines as gate_annotations;
 pub use gate::code_quality::json as gate_code_quality;

@@ -2,24 +2,29 @@
 
 mod check;
 mod diagnosis;
+mod effect;
 mod generate;
 mod incident;
 mod journal;
+mod offline;
 mod page;
+mod postmortem;
 mod rerun;
 mod review;
 mod step;
 mod trials;
 
 pub use check::Flaw;
+pub use diagnosis::Finding;
+pub use effect::ActionEffect;
 pub use generate::{GeneratedDay, generate};
-pub use incident::baseline;
 use journal::EntryKind;
-pub use review::action_effects;
+pub use offline::{export_step, try_actions};
+pub use postmortem::{PlayedStep, Postmortem};
 use serde::{Deserialize, Serialize};
 use step::{LiveStep, StepRecord};
 use wrack_plain_text::text;
-use wrack_reports::play::{ActionItem, Mode, Postmortem, Role};
+use wrack_reports::play::{ActionItem, Role};
 use wrack_runner::Catalogue;
 use wrack_scenario::{Playlist, Step};
 
@@ -53,6 +58,17 @@ pub struct DayRecord {
     steps: Vec<Option<StepRecord>>,
     current: usize,
     items: Vec<Item>,
+}
+
+/// The rules of a day's clock.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Mode {
+    /// The clock keeps going, and only the facilitator can pause it.
+    Exercise,
+    /// Everybody can pause and rewind. Sessions that name no mode were played like this.
+    #[default]
+    Practice,
 }
 
 /// Who sends a request, when, and under which rules.

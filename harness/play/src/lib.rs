@@ -4,6 +4,8 @@
 //! second 0, and the page shows that run up to the current time. The past stays the same because runs are deterministic, and
 //! the scenario's text is the file that repeats the session.
 //!
+//! The offline pages of a game day are exported from here, with the same score. `wrack-reports` only draws the pages.
+//!
 //! This crate opens no file or socket and reads no clock, so that the server and the playground can both use it.
 
 mod clock;
@@ -12,14 +14,19 @@ mod inspector;
 mod moves;
 mod protocol;
 mod sandbox;
+mod score;
 mod settings;
 mod stage;
 
-pub use day::{Day, DayRecord, Flaw, GeneratedDay, action_effects, baseline, generate};
+pub use day::{
+    ActionEffect, Day, DayRecord, Finding, Flaw, GeneratedDay, Mode, PlayedStep, Postmortem,
+    export_step, generate, try_actions,
+};
 pub use protocol::{Request, Response};
 pub use sandbox::{Sandbox, SandboxRecord};
+pub use score::{Impact, Mitigation, Score};
 pub use stage::Fit;
-pub use wrack_reports::play::{Mode, Role, page};
+pub use wrack_reports::play::{Role, page};
 
 /// Why a command was not carried out, in words for the person who sent it.
 pub type Refusal = String;

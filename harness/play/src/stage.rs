@@ -74,16 +74,36 @@ pub(crate) struct Outcome {
     pub beyond_model: Option<String>,
 }
 
+/// Why there is no run with some moves.
+pub(crate) enum RunError {
+    /// These moves are not possible, or their run would be too long. Other moves may work.
+    Refused(Refusal),
+    /// The real programs did not start, which says nothing about the moves.
+    NotStarted(String),
+}
+
+impl From<RunError> for Refusal {
+    fn from(error: RunError) -> Self {
+        match error {
+            RunError::Refused(why) => why,
+            RunError::NotStarted(why) => format!("The system did not start: {why}"),
+        }
+    }
+}
+
 impl Composed {
-    pub fn execute(self, design: &DesignEntry, seed: u64) -> Result<Outcome, Refusal> {
+    pub fn execute(self, design: &DesignEntry, seed: u64) -> Result<Outcome, RunError> {
         let Self { text, scenario, beyond_model } = self;
         let case = Case { scenario: &scenario, design, variant: &scenario.variants[0] };
         let observation = observe(case, seed);
         if let Some(refusal) = &observation.run.refusal {
-            return Err(format!("The system did not start: {refusal}"));
+            return Err(RunError::NotStarted(refusal.to_string()));
         }
         if observation.is_cut_short {
-            return Err(too_long(&text::counted(scenario.budget.events, "events")));
+            return Err(RunError::Refused(too_long(&text::counted(
+                scenario.budget.events,
+                "events",
+            ))));
         }
         Ok(Outcome { text, charts: Charts::new(&observation), observation, beyond_model })
     }
@@ -136,8 +156,8 @@ impl Stage {
     }
 
     /// Runs the scenario with these moves.
-    pub fn run(&self, moves: &[TimedMove]) -> Result<Outcome, Refusal> {
-        self.prepare(moves)?.execute(&self.design, self.seed)
+    pub fn run(&self, moves: &[TimedMove]) -> Result<Outcome, RunError> {
+        self.prepare(moves).map_err(RunError::Refused)?.execute(&self.design, self.seed)
     }
 
     /// The scenario with these moves, unless its run would be too long.
@@ -157,7 +177,7 @@ impl Stage {
             return Err(too_long(&text::counted(REQUESTS_MAX, "requests")));
         }
         let (text, scenario) = self.read(scenario, "")?;
-        Composed { text, scenario, beyond_model: None }.execute(&self.design, self.seed)
+        Ok(Composed { text, scenario, beyond_model: None }.execute(&self.design, self.seed)?)
     }
 
     /// What became of the move with this index.

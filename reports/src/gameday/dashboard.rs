@@ -21,10 +21,13 @@ use crate::graph::scale::Quantity;
 use traffic::Traffic;
 
 /// The title of the chart of wrong answers and missing effects.
-pub(super) const COMPLAINTS: &str = "Complaints";
-pub(super) const LATENCY: &str = "Latency";
-pub(super) const EVENT_LAG: &str = "Event lag";
-pub(super) const QUEUE_DEPTH: &str = "Queue depth";
+pub const COMPLAINTS: &str = "Complaints";
+/// The title of the chart of request latency.
+pub const LATENCY: &str = "Latency";
+/// The title of the chart of how long events wait.
+pub const EVENT_LAG: &str = "Event lag";
+/// The title of the chart of how many events wait.
+pub const QUEUE_DEPTH: &str = "Queue depth";
 const RETRIES: &str = "Retries";
 /// This line appears with the first retry, because a design need not report its retries.
 const SERVER_RETRIES: &str = "server retries";

@@ -9,11 +9,11 @@ use wrack_history::monitoring::Observation;
 use wrack_history::sort::OrderBy;
 use wrack_scenario::{Change, Exercise};
 
+use super::changes;
 use super::dashboard::Intervals;
 use super::logs::{self, Level};
-use super::play::ActionEffect;
+use super::play::Charts;
 use super::system::SystemMap;
-use super::{Recording, changes};
 use crate::text;
 
 const LINES_MAX: usize = 1_500;
@@ -33,11 +33,6 @@ pub struct Evidence {
     is_sample: bool,
     /// The titles of the step's actions, in alphabetical order.
     actions: Vec<String>,
-    /// What each action does in `wrack play`, or why that is not known. Only the facilitator's page shows it.
-    pub action_effects: Result<Vec<ActionEffect>, String>,
-    pub(super) recording: Recording,
-    /// For each remedy, its recording if its run could be observed.
-    pub remedies: Vec<Option<Recording>>,
 }
 
 struct Row {
@@ -50,12 +45,12 @@ struct Row {
 }
 
 impl Evidence {
-    /// The evidence of a step's run, without its actions' effects and its remedies.
-    pub fn new(observation: &Observation, recording: Recording, exercise: &Exercise) -> Self {
+    /// The evidence of a step's run.
+    pub fn new(observation: &Observation, charts: &Charts, exercise: &Exercise) -> Self {
         let offered = exercise.actions.iter().filter(|action| action.has_button);
         let mut actions = Vec::from_iter(offered.map(|action| action.title.clone()));
         actions.sort();
-        let intervals = recording.dashboard.intervals;
+        let intervals = charts.dashboard.intervals;
         let row =
             |ns, class, source, text| Row { ns, from: intervals.index(ns), class, source, text };
         let change = |change: Change| {
@@ -90,9 +85,6 @@ impl Evidence {
             lines,
             is_sample,
             actions,
-            action_effects: Ok(Vec::new()),
-            recording,
-            remedies: Vec::new(),
         }
     }
 }

@@ -159,6 +159,15 @@ pub(super) fn of_servers(
     latest_first(latest_first(output, facts), of_hosts(observation, until_ns).into_iter().rev())
 }
 
+/// The node and the text of each server's log line before this time, without debug lines, the latest first.
+pub fn server_lines(
+    observation: &Observation,
+    until_ns: u64,
+) -> impl Iterator<Item = (NodeIndex, String)> {
+    let entries = of_servers(observation, until_ns).filter(|entry| entry.level >= Level::Info);
+    entries.map(|entry| (entry.node, entry.text(observation)))
+}
+
 /// When nodes logged a retry.
 pub(super) fn retries_ns(observation: &Observation) -> impl Iterator<Item = u64> {
     let is_retry = |line: &&LogLine| line.output().is_some_and(|text| text.starts_with(RETRY_MARK));

@@ -3,28 +3,29 @@
 //! The server, or the simulator in the playground, renders each part as HTML. The script only sends commands and swaps
 //! the parts. A part for the team takes the current time, and contains nothing later.
 
-mod baseline;
 mod calls;
 mod charts;
 mod inspector;
 mod panels;
 mod postmortem;
-mod score;
 
 use askama::Template;
 
-pub use super::logs::Level;
+pub use super::choices::{Choice, ChoiceOutcome};
+pub use super::comparison::Comparison;
+pub use super::dashboard::{COMPLAINTS, EVENT_LAG, LATENCY, QUEUE_DEPTH};
+pub use super::evidence::Evidence;
+pub use super::figures::{Figure, Recording};
+pub use super::logs::{Level, server_lines};
 pub use super::system::Sight;
+pub use crate::error_budget::counted_ns;
 use crate::html::frame::hash;
-pub use baseline::{Baseline, FAILED_PERCENT_MAX};
-pub use charts::Charts;
+pub use charts::{Charts, FiredAlert};
 pub use inspector::{LogQuery, SettingRow, changes, log, map, query, settings};
 pub use panels::{
     Button, Controls, Facilitation, Head, History, HistoryRow, Notes, Slider, verdict,
 };
-pub use postmortem::{ActionEffect, ActionItem, Finding, Mode, Moment, PlayedStep, Postmortem};
-pub(super) use score::TIME_TO_MITIGATE;
-pub use score::{Impact, Mitigation, Score};
+pub use postmortem::{ActionItem, Moment, PostmortemPage, PostmortemStep};
 
 const STYLE: &str = concat!(
     include_str!("../../templates/colors.css"),

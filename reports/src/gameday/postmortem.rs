@@ -5,9 +5,9 @@ use wrack_history::Run;
 use wrack_history::gameday::{GameDay, StepDone};
 
 use super::board::Board;
+use super::choices::Choices;
 use super::events::{self, Event};
 use super::figures::Figures;
-use super::remedies::Remedies;
 use super::reveal::Faults;
 use super::{StepRuns, brief, overview, report};
 use crate::html::context::RunContext;
@@ -26,10 +26,10 @@ struct After<'a> {
     question: &'a str,
     summary: Vec<(&'static str, String)>,
     signals: Vec<(Mark, String)>,
-    figures: Figures,
+    figures: Figures<'a>,
     faults: Faults,
     board: Board,
-    remedies: Remedies<'a>,
+    remedies: Choices<'a>,
     moments: Vec<Event>,
     left_out: usize,
     objectives: Option<Objectives<'a>>,
@@ -62,7 +62,6 @@ pub fn page(day: &GameDay, runs: &[StepRuns]) -> String {
 
 fn after(step: &StepDone, number: usize, runs: &StepRuns) -> Panel {
     let run = &runs.run;
-    let recording = runs.recording();
     let context = RunContext::of(run, "");
     let (moments, left_out) = events::events(&context);
     let body = After {
@@ -70,10 +69,10 @@ fn after(step: &StepDone, number: usize, runs: &StepRuns) -> Panel {
         question: &step.question,
         summary: described(step, runs),
         signals: step.signals.iter().map(|signal| overview::described(signal, step)).collect(),
-        figures: recording.figures.clone(),
+        figures: Figures(&runs.recording.figures),
         faults: Faults::of(run),
-        board: Board::new(&recording.dashboard, &bands(run)).without_changes(),
-        remedies: Remedies::of(runs),
+        board: Board::new(&runs.recording.charts.dashboard, &bands(run)).without_changes(),
+        remedies: Choices::remedies(runs),
         moments,
         left_out,
         objectives: Objectives::of(&context),

@@ -4,7 +4,7 @@ use askama::Template;
 use wrack_history::gameday::{GameDay, StepDone};
 use wrack_history::shell;
 
-use super::remedies::Remedies;
+use super::choices::Choices;
 use super::{Reader, StepRuns, brief, overview};
 use crate::html::frame::{self, Group};
 use crate::html::mark::Mark;
@@ -21,7 +21,7 @@ struct Answer<'a> {
     answer: &'a str,
     signals: Vec<(Mark, String)>,
     number: usize,
-    remedies: Option<Remedies<'a>>,
+    remedies: Option<Choices<'a>>,
     run: Option<Group>,
 }
 
@@ -55,7 +55,7 @@ pub(super) fn answer(step: &StepDone, number: usize, runs: Option<&StepRuns>) ->
         answer: runs.filter(|runs| runs.answer != runs.run.story).map_or("", |runs| &runs.answer),
         signals: step.signals.iter().map(|signal| overview::described(signal, step)).collect(),
         number,
-        remedies: runs.map(Remedies::of),
+        remedies: runs.map(Choices::remedies),
         run: run.map(group),
     };
     let panel = Panel::new(id, format!("Step {number}"), Audience::Executive, body);

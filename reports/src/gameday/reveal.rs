@@ -1,4 +1,4 @@
-//! The answer on the facilitator's page of a step: faults, cause, figures and remedies.
+//! The answer on the facilitator's page of a step: faults, cause, metrics, actions and remedies.
 
 use askama::Template;
 use wrack_history::Run;
@@ -6,10 +6,9 @@ use wrack_history::gameday::StepDone;
 use wrack_plain_text::fault::outcome;
 use wrack_plain_text::timers;
 
+use super::StepRuns;
+use super::choices::Choices;
 use super::figures::Figures;
-use super::play::ActionEffect;
-use super::remedies::Remedies;
-use super::{Recording, StepRuns};
 use crate::plot::band::{Band, bands};
 use crate::{cause, headline, html, text};
 
@@ -21,9 +20,9 @@ pub(super) struct Reveal<'a> {
     pub faults: Faults,
     about: Vec<(&'static str, String)>,
     replay: &'a str,
-    figures: Figures,
-    action_effects: Result<&'a [ActionEffect], &'a String>,
-    remedies: Remedies<'a>,
+    figures: Figures<'a>,
+    actions: Choices<'a>,
+    remedies: Choices<'a>,
 }
 
 /// The legend of the faults that the charts shade.
@@ -32,7 +31,7 @@ pub(super) struct Reveal<'a> {
 pub(super) struct Faults(Vec<Band>);
 
 impl<'a> Reveal<'a> {
-    pub fn new(done: &'a StepDone, runs: &'a StepRuns, recording: &Recording) -> Self {
+    pub fn new(done: &'a StepDone, runs: &'a StepRuns) -> Self {
         let run = &runs.run;
         let mut about = vec![
             ("Root cause", runs.answer.clone()),
@@ -54,12 +53,9 @@ impl<'a> Reveal<'a> {
             faults: Faults::of(run),
             about,
             replay: &run.replay,
-            figures: recording.figures.clone(),
-            action_effects: runs
-                .evidence
-                .as_ref()
-                .map_or(Ok(&[]), |it| it.action_effects.as_deref()),
-            remedies: Remedies::of(runs),
+            figures: Figures(&runs.recording.figures),
+            actions: Choices::actions(runs),
+            remedies: Choices::remedies(runs),
         }
     }
 }

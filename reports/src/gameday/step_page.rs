@@ -56,8 +56,7 @@ struct Page<'a> {
 /// The team's page of the step with this index. It has no fault, variant, scenario, seed, verdict or cause.
 pub fn of_team(playlist: &Playlist, index: usize, runs: Option<&StepRuns>) -> String {
     let evidence = runs.and_then(|runs| runs.evidence.as_ref());
-    let recording = runs.map(StepRuns::recording);
-    let dashboard = recording.as_ref().map(|recording| &recording.dashboard);
+    let dashboard = runs.map(|runs| &runs.recording.charts.dashboard);
     without_answers(Task::of(playlist, index), dashboard, evidence)
 }
 
@@ -78,9 +77,9 @@ pub fn of_facilitator(
     runs: Option<&StepRuns>,
 ) -> String {
     let played = runs.map(|runs| {
-        let recording = runs.recording();
-        let board = Board::new(&recording.dashboard, &bands(&runs.run));
-        ((Player::new(&recording.dashboard), board), Reveal::new(done, runs, &recording))
+        let dashboard = &runs.recording.charts.dashboard;
+        let board = Board::new(dashboard, &bands(&runs.run));
+        ((Player::new(dashboard), board), Reveal::new(done, runs))
     });
     let (board, reveal) = played.unzip();
     let (style, task) = (&[STYLE, STYLE_OF_ANSWERS].concat(), Task::of(playlist, index));

@@ -4,31 +4,45 @@ use wrack_history::Run;
 use wrack_history::gameday::{
     CheckDone, GAMEDAY_FORMAT, GameDay, Sign, SignalSeen, Standing, StepDone, Stopped,
 };
-use wrack_reports::{RemedyRun, StepRuns, gameday_postmortem, gameday_report};
+use wrack_reports::play::{Charts, Choice, ChoiceOutcome, Comparison, Figure, Recording};
+use wrack_reports::{StepRuns, gameday_postmortem, gameday_report};
 
 use crate::sample;
 
 const HOSTILE: &str = "<script>alert('1')</script>\"'&";
 
+fn recording(run: &Run, words: &str) -> Recording {
+    let figures = vec![(words.into(), Figure::new(words, words))];
+    Recording { charts: Charts::of_result(run), figures }
+}
+
+fn step_runs(index: usize, run: Run, words: &str) -> StepRuns {
+    StepRuns {
+        index,
+        recording: recording(&run, words),
+        run,
+        actions: Vec::new(),
+        remedies: Vec::new(),
+        answer: words.into(),
+        evidence: None,
+    }
+}
+
 fn day(words: &str) -> (GameDay, Vec<StepRuns>) {
+    let mut runs =
+        vec![step_runs(0, sample::invalid(300), words), step_runs(1, sample::valid(300), words)];
+    let played = runs[0].recording.clone();
+    let compared = |run: Run| {
+        let columns = [("As played", played.clone()), ("With the remedy", recording(&run, words))];
+        ChoiceOutcome {
+            statement: words.into(),
+            comparison: Comparison::new(&columns, words.into(), Some(&run)),
+            replay: Some(words.into()),
+        }
+    };
     let remedies = [Ok(sample::valid(200)), Ok(Run::default()), Err(words.into())];
-    let remedies = remedies.map(|run| RemedyRun { title: words.into(), run }).into();
-    let runs = vec![
-        StepRuns {
-            index: 0,
-            run: sample::invalid(300),
-            remedies,
-            answer: words.into(),
-            evidence: None,
-        },
-        StepRuns {
-            index: 1,
-            run: sample::valid(300),
-            remedies: Vec::new(),
-            answer: words.into(),
-            evidence: None,
-        },
-    ];
+    runs[0].remedies =
+        remedies.map(|run| Choice { title: words.into(), outcome: run.map(compared) }).into();
     let signal = |sign, standing, at_ns| SignalSeen {
         sign,
         within_ns: Some(5_000_000_000),

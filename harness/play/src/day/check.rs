@@ -5,13 +5,14 @@ use std::fmt;
 use wrack_history::action::Part;
 use wrack_history::served::{availability, due};
 use wrack_history::{NodeIndex, SmolStr};
-use wrack_reports::play::FAILED_PERCENT_MAX;
 use wrack_scenario::{Cause, FailureKind, Step};
 
 use super::review;
 use super::step::LiveStep;
 use crate::Refusal;
 use crate::moves::{Move, TimedMove};
+use crate::score::FAILED_PERCENT_MAX;
+use crate::stage::RunError;
 
 /// Why a step makes a poor exercise. None of these gives its answer away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -110,7 +111,13 @@ fn has_remedy(step: &Step, live: &mut LiveStep) -> Result<bool, Refusal> {
     responses.push(repairs);
     responses.retain(|moves| !moves.is_empty());
     let idle = live.trials.run(&live.stage, &[])?.score;
-    // A response that is refused, for example because it comes too late, is no remedy.
-    let mut trials = responses.iter().filter_map(|moves| live.trials.run(&live.stage, moves).ok());
-    Ok(trials.any(|trial| trial.score.beats(&idle)))
+    for moves in &responses {
+        match live.trials.run(&live.stage, moves) {
+            Ok(trial) if trial.score.beats(&idle) => return Ok(true),
+            // A response that is refused, for example because it comes too late, is no remedy.
+            Ok(_) | Err(RunError::Refused(_)) => {}
+            Err(error @ RunError::NotStarted(_)) => return Err(error.into()),
+        }
+    }
+    Ok(false)
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use wrack_history::action::is_action_id;
 use wrack_history::{Run, SmolStr};
-use wrack_reports::play::Finding;
 use wrack_scenario::{Cause, FailureKind};
 
 use crate::moves::{CLIENTS, Kind, Move};
@@ -16,6 +15,27 @@ use crate::stage::Stage;
 pub(super) struct Diagnosis {
     pub component: String,
     pub kind: FailureKind,
+}
+
+/// How the team's diagnosis compares with the cause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Finding {
+    /// The team recorded none.
+    Missing,
+    /// It has only free text, or the step does not say what the cause is.
+    Unchecked,
+    /// Both the component and the kind of failure are wrong.
+    Wrong,
+    /// Only the kind of failure is right.
+    WrongComponent,
+    /// Only the component is right.
+    WrongKind,
+    /// The kind of failure is right, and the step does not say which component it hit.
+    RightKind,
+    /// It names a fault that the facilitator has injected.
+    Injected,
+    /// Both are right.
+    Right,
 }
 
 /// The correct answers: those that the step states, or else the faults of the run without actions.
@@ -57,6 +77,21 @@ pub(super) fn of_injected(what: &Move) -> Option<Cause> {
     let (Kind::Fault(kind), keys) = what.section()? else { return None };
     let component = keys.get("target").and_then(|target| target.as_str()).unwrap_or(CLIENTS);
     Some(Cause { kind: FailureKind::of_fault(kind.name())?, components: vec![component.into()] })
+}
+
+impl Finding {
+    pub(super) fn words(self) -> &'static str {
+        match self {
+            Self::Missing => "none recorded",
+            Self::Unchecked => "not checked",
+            Self::Wrong => "wrong",
+            Self::WrongComponent => "right kind of failure, wrong component",
+            Self::WrongKind => "right component, wrong kind of failure",
+            Self::RightKind => "right kind of failure; the component was not checked",
+            Self::Injected => "correct: the fault that the facilitator injected",
+            Self::Right => "correct",
+        }
+    }
 }
 
 impl Diagnosis {

@@ -8,14 +8,16 @@ use wrack_history::action::is_action;
 use wrack_history::duration::{SECOND, format};
 use wrack_history::{Run, When};
 use wrack_plain_text::text;
-use wrack_reports::play::{ActionEffect, Baseline, Score, clock};
+use wrack_reports::play::clock;
 use wrack_runner::Catalogue;
 use wrack_scenario::{Remarks, Scenario, Step, read, read_playlist, section_of, write};
 
+use super::effect::ActionEffect;
 use super::step::LiveStep;
 use super::{check, incident};
 use crate::Refusal;
 use crate::moves::{Kind, Move, TimedMove};
+use crate::score::{Baseline, Score};
 
 const STEPS_MAX: usize = 3;
 /// The name of a scenario while it is tried.

@@ -5,10 +5,11 @@ use wrack_history::action::{Part, is_action, is_action_id};
 use wrack_history::catalogue::Lasting;
 use wrack_history::duration::SECOND;
 use wrack_history::{FaultKind, When};
-use wrack_reports::play::{Baseline, Charts, Score, clock};
+use wrack_reports::play::{Charts, clock};
 use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{Change, Exercise, Expectation, Scenario, Step};
 
+use crate::score::{Baseline, Score};
 use crate::stage::{Fit, Outcome, Rules, Stage};
 use crate::{Refusal, settings};
 
@@ -118,7 +119,11 @@ fn is_scripted(kind: &str) -> bool {
 }
 
 /// How a case behaves without its incident until its load ends, for the offline pages.
-pub fn baseline(case: Case<'_>, designs: &Catalogue, seed: u64) -> Result<Baseline, Refusal> {
+pub(super) fn baseline(
+    case: Case<'_>,
+    designs: &Catalogue,
+    seed: u64,
+) -> Result<Baseline, Refusal> {
     let mut stage = Stage::new(case, designs.names(), seed, Rules::Sandbox);
     stage.scenario.beyond_model = true;
     let Outcome { observation, charts, .. } = without_incident(&stage)?;
@@ -168,9 +173,9 @@ pub(super) fn correct_variant(scenario: &Scenario) -> Expectation {
 pub(super) fn call(idle: &Outcome, score: &Score, end_ns: u64) -> Call {
     let symptom_ns = score.first_symptom_ns.map(|ns| ns.next_multiple_of(SECOND));
     let symptom_ns = symptom_ns.unwrap_or(score.began_ns.unwrap_or(0) + NOTICED_AFTER_NS);
-    let alert = score.alert.as_ref().filter(|(ns, _)| *ns <= symptom_ns + ALERT_AWAITED_NS);
+    let alert = score.alert.as_ref().filter(|alert| alert.at_ns <= symptom_ns + ALERT_AWAITED_NS);
     let first = match alert {
-        Some((ns, name)) => (*ns, format!("The alert “{name}” fired")),
+        Some(alert) => (alert.at_ns, format!("The alert “{}” fired", alert.name)),
         None => (
             symptom_ns + NOTICED_AFTER_NS,
             "No alert had fired, but a colleague asked you to take a look".into(),

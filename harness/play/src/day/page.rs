@@ -4,12 +4,12 @@ use wrack_history::action::ActionKind;
 use wrack_history::action::outcome::ActionStatus;
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::fault::outcome;
-use wrack_reports::play::{Facilitation, Head, History, HistoryRow, Mode, Notes, Role, clock};
+use wrack_reports::play::{Facilitation, Head, History, HistoryRow, Notes, Role, clock};
 use wrack_scenario::{Playlist, Step};
 
 use super::journal::EntryKind;
 use super::step::LiveStep;
-use super::{Sender, review};
+use super::{Mode, Sender, review};
 use crate::moves::TimedMove;
 use crate::protocol::{ClockView, Command, Response, View};
 
@@ -51,7 +51,7 @@ pub(super) fn response(
         let played = live.is_shared().then(|| review::played(step, index, live).ok()).flatten();
         response
             .parts
-            .insert("reveal", played.map(|played| played.to_string()).unwrap_or_default());
+            .insert("reveal", played.map(|played| played.page().to_string()).unwrap_or_default());
     }
     response
 }
@@ -198,6 +198,6 @@ fn facilitation(step: &Step, index: usize, live: &mut LiveStep, warnings: &[Stri
     }
     let diagnosis =
         live.record.journal.of(EntryKind::Diagnosed).next_back().map(|entry| entry.text.as_str());
-    let revealed = played.as_ref().map(|played| (played, &live.outcome.observation.run));
+    let revealed = played.as_ref().map(|played| (played.page(), &live.outcome.observation.run));
     Facilitation { hints, buttons, warnings, diagnosis, revealed }.to_string()
 }

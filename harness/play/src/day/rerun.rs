@@ -4,14 +4,14 @@ use std::thread::{Builder, JoinHandle};
 
 use crate::Refusal;
 use crate::moves::TimedMove;
-use crate::stage::{Outcome, Stage};
+use crate::stage::{Outcome, RunError, Stage};
 
 /// The same as that of a main thread.
 const STACK_BYTES: usize = 8 << 20;
 
 pub(super) struct Rerun {
     moves: Vec<TimedMove>,
-    thread: JoinHandle<Result<Outcome, Refusal>>,
+    thread: JoinHandle<Result<Outcome, RunError>>,
 }
 
 impl Rerun {

@@ -4,12 +4,12 @@ use wrack_history::Run;
 use wrack_history::action::is_action_id;
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::fault::detail;
-use wrack_reports::play::{ActionEffect, Finding, PlayedStep, clock};
-use wrack_runner::Catalogue;
+use wrack_reports::play::clock;
 use wrack_scenario::Step;
 
-use super::diagnosis::of_injected;
+use super::diagnosis::{Finding, of_injected};
 use super::journal::{Entry, EntryKind};
+use super::postmortem::PlayedStep;
 use super::step::{Attempt, LiveStep};
 use crate::Refusal;
 use crate::moves::{Move, TimedMove};
@@ -24,25 +24,6 @@ pub(super) fn question(step: &Step) -> String {
     } else {
         step.question.clone()
     }
-}
-
-/// What each action of a step does by itself, if a team takes it as soon as it is called in. The titles are in alphabetical
-/// order.
-pub fn action_effects(
-    step: &Step,
-    designs: &Catalogue,
-    seed: u64,
-) -> Result<Vec<ActionEffect>, Refusal> {
-    let mut step = step.clone();
-    step.plan.seeds = seed..seed + 1;
-    let mut live = LiveStep::new(&step, designs, None)?;
-    let mut effects = Vec::new();
-    for index in 0..step.exercise.actions.len() {
-        let moves = [TimedMove::new(live.call.at_ns, Move::Offered { index })];
-        effects.push(live.trials.effect(&live.stage, &moves, 0)?);
-    }
-    effects.order_by(|effect| effect.title.clone());
-    Ok(effects)
 }
 
 pub(super) fn played(

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use wrack_history::duration::SECOND;
 use wrack_plain_text::text;
-use wrack_reports::play::{Baseline, Mode, Role, clock};
+use wrack_reports::play::{Role, clock};
 use wrack_runner::Catalogue;
 use wrack_scenario::{Cause, Change, Step};
 
@@ -12,12 +12,13 @@ use super::incident::{self, Call};
 use super::journal::{EntryKind, Journal};
 use super::rerun::Rerun;
 use super::trials::Trials;
-use super::{Sender, written};
+use super::{Mode, Sender, written};
 use crate::Refusal;
 use crate::clock::Clock;
 use crate::inspector::Inspector;
 use crate::moves::{CLIENTS, Move, TimedMove};
 use crate::protocol::{Command, TimeCommand, View};
+use crate::score::Baseline;
 use crate::stage::{Fit, Outcome, Stage};
 
 pub(super) struct LiveStep {

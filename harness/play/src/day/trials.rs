@@ -2,12 +2,12 @@
 
 use wrack_history::action::{ActionKind, VARIANT, is_action_id};
 use wrack_history::duration::MILLISECOND;
-use wrack_reports::play::{ActionEffect, Baseline, Impact, Mitigation, Score};
 use wrack_scenario::Scenario;
 
-use crate::Refusal;
+use super::effect::ActionEffect;
 use crate::moves::TimedMove;
-use crate::stage::{Outcome, Stage};
+use crate::score::{Baseline, Impact, Mitigation, Score};
+use crate::stage::{Outcome, RunError, Stage};
 
 /// Older trials are run again if somebody needs them. A post-mortem needs up to three for each move.
 const TRIALS_MAX: usize = 1_024;
@@ -69,7 +69,7 @@ impl Trials {
         trial
     }
 
-    pub fn run(&mut self, stage: &Stage, moves: &[TimedMove]) -> Result<Trial, Refusal> {
+    pub fn run(&mut self, stage: &Stage, moves: &[TimedMove]) -> Result<Trial, RunError> {
         match self.done.iter().find(|(tried, _)| tried == moves) {
             Some((_, trial)) => Ok(trial.clone()),
             None => Ok(self.add(stage, moves, &stage.run(moves)?)),
@@ -77,7 +77,7 @@ impl Trials {
     }
 
     /// The score of a response.
-    pub fn score(&mut self, stage: &Stage, moves: &[TimedMove]) -> Result<Score, Refusal> {
+    pub fn score(&mut self, stage: &Stage, moves: &[TimedMove]) -> Result<Score, RunError> {
         let mut score = self.run(stage, moves)?.score;
         score.mitigation = self.lasting(stage, moves, |score| score.mitigation)?;
         score.recovery = self.lasting(stage, moves, |score| score.recovery)?;
@@ -91,7 +91,7 @@ impl Trials {
         stage: &Stage,
         moves: &[TimedMove],
         ending: fn(&Score) -> Mitigation,
-    ) -> Result<Mitigation, Refusal> {
+    ) -> Result<Mitigation, RunError> {
         let found = ending(&self.run(stage, moves)?.score);
         let Mitigation::At(calm_ns) = found else { return Ok(found) };
         let actions = moves.iter().filter(|timed| !timed.what.is_fault());
@@ -116,7 +116,7 @@ impl Trials {
         stage: &Stage,
         moves: &[TimedMove],
         index: usize,
-    ) -> Result<ActionEffect, Refusal> {
+    ) -> Result<ActionEffect, RunError> {
         let timed = &moves[index];
         let selected = |is_kept: &dyn Fn(usize) -> bool| {
             let kept = moves.iter().enumerate();

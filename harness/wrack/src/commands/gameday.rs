@@ -94,41 +94,33 @@ fn postmortem(designs: &Catalogue, page: &GamedayPage) -> Result<Exit, Failure> 
         return Err(Failure::input(message));
     }
     let remedies: remedies::Stored = serde_json::from_str(&text).map_err(unreadable)?;
-    let mut runs = Vec::new();
+    let mut stored = Vec::new();
     for (index, step) in day.steps.iter().enumerate() {
         if let Some(folder) = &step.result {
-            let run = results::read(&page.out.join(folder))?;
-            let remedies = remedies.read(index, &page.out)?;
-            runs.push(StepRuns { index, run, remedies, answer: String::new(), evidence: None });
+            stored.push((index, results::read(&page.out.join(folder))?));
         }
     }
-    let playlist = read_as_run(designs, &source, &runs)?;
+    let of_system = stored.iter().map(|(_, run)| run).find(|run| !run.system_source.is_empty());
+    // The scenarios may be incomplete without the system on which they ran.
+    let playlist = match of_system {
+        Some(run) => {
+            read_for(designs, &source, rerun::given(run, system_of(run, designs)?.as_ref()))?
+        }
+        None => read(designs, &source)?,
+    };
     if day.playlist_hash != playlist.hash {
         let message = "the playlist or one of its scenarios has changed since the day was run";
         let playlist = page.playlist.display();
         return Err(Failure::input(format!("{playlist}: {message}: run it again: {command}")));
     }
-    for runs in &mut runs {
-        let Some(step) = playlist.steps.get(runs.index) else { continue };
-        runs.answer.clone_from(&step.exercise.answer);
-        runs.evidence = plan::evidence(designs, step, runs);
+    let mut runs = Vec::new();
+    for (index, run) in stored {
+        let Some(step) = playlist.steps.get(index) else { continue };
+        let remedy_runs = remedies.read(index, &page.out)?;
+        runs.push(wrack_play::export_step(step, index, run, &remedy_runs, designs));
     }
     write_page(page, "postmortem.html", wrack_reports::gameday_postmortem(&day, &runs))?;
     Ok(Exit::AsExpected)
-}
-
-/// Reads a playlist for the system of its results, without which its scenarios may be incomplete.
-fn read_as_run(
-    designs: &Catalogue,
-    source: &Source,
-    runs: &[StepRuns],
-) -> Result<Playlist, Failure> {
-    match runs.iter().find(|runs| !runs.run.system_source.is_empty()) {
-        Some(StepRuns { run, .. }) => {
-            read_for(designs, source, rerun::given(run, system_of(run, designs)?.as_ref()))
-        }
-        None => read(designs, source),
-    }
 }
 
 /// Writes both pages of each step, also of one that did not run: no page of an earlier day may stand for it. They do not

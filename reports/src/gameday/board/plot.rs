@@ -18,6 +18,13 @@ pub struct Plot {
     pub(super) graph: Graph,
 }
 
+/// A grid of charts.
+#[derive(Template)]
+#[template(path = "play-plots.html")]
+pub struct Plots {
+    pub plots: Vec<Plot>,
+}
+
 impl Plot {
     /// A chart that the player can reveal interval by interval.
     pub(super) fn of(chart: &Chart, intervals: Intervals, axis: &Axis) -> Self {

@@ -1,6 +1,5 @@
 //! The charts of a run that is played: its dashboard, and the charts of each node.
 
-use askama::Template;
 use wrack_history::capacity::Interval;
 use wrack_history::monitoring::Observation;
 use wrack_history::picture::series::CLOCK_OFFSET;
@@ -10,7 +9,7 @@ use wrack_plain_text::gauge::Gauge;
 
 use super::calls;
 use crate::gameday::board::Board;
-use crate::gameday::board::plot::Plot;
+use crate::gameday::board::plot::{Plot, Plots};
 use crate::gameday::dashboard::{COMPLAINTS, Chart, Dashboard, Intervals, Line, State};
 use crate::gameday::{logs, system};
 use crate::graph::axis::Axis;
@@ -22,14 +21,20 @@ use crate::text;
 const LINES_MAX: usize = 8;
 
 /// The dashboard of a run, from which each view takes the time that it may show.
+#[derive(Clone)]
 pub struct Charts {
     pub(in crate::gameday) dashboard: Dashboard,
 }
 
-#[derive(Template)]
-#[template(path = "play-plots.html")]
-pub(super) struct Plots {
-    pub plots: Vec<Plot>,
+/// An alert that fired.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FiredAlert {
+    /// The end of the interval in which it fired.
+    pub at_ns: u64,
+    /// Its name.
+    pub name: String,
+    /// Whether it was already firing before the time from which it was looked for.
+    pub is_early: bool,
 }
 
 impl Charts {
@@ -41,7 +46,7 @@ impl Charts {
     }
 
     /// The charts of a run that was not observed, which has no complaints and no retries of servers.
-    pub(in crate::gameday) fn of_result(run: &Run) -> Self {
+    pub fn of_result(run: &Run) -> Self {
         let mut dashboard = Dashboard::of(run);
         let busiest = Vec::from_iter(run.usage.nodes.iter().take(LINES_MAX).map(|it| it.node));
         if !busiest.is_empty() {
@@ -58,6 +63,53 @@ impl Charts {
     /// The end of the time axis of [`Self::whole`].
     pub fn end_ns(&self) -> u64 {
         self.dashboard.intervals.end_ns()
+    }
+
+    /// The start and the end of each interval.
+    pub fn spans(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.dashboard.intervals.spans()
+    }
+
+    /// Only the complete intervals before this time.
+    pub fn before(&self, until_ns: u64) -> Self {
+        Self { dashboard: self.dashboard.until(until_ns) }
+    }
+
+    /// Only the charts with these titles, in this order.
+    pub fn only(mut self, titles: &[&str]) -> Self {
+        let named = titles.iter().filter_map(|title| self.dashboard.chart(title));
+        self.dashboard.charts = named.cloned().collect();
+        self.dashboard.nodes.clear();
+        self.dashboard.clients.clear();
+        self
+    }
+
+    /// The highest value of a chart; `None` if the run does not have that chart.
+    pub fn peak(&self, title: &str) -> Option<u64> {
+        self.dashboard.chart(title)?.peak()
+    }
+
+    /// The highest value of a chart in the interval with this index.
+    pub fn value(&self, title: &str, index: usize) -> Option<u64> {
+        self.dashboard.chart(title)?.lines.iter().filter_map(|line| line.values[index]).max()
+    }
+
+    /// The title and the limit of each chart that has a limit.
+    pub fn limits(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        self.dashboard.charts.iter().filter_map(|chart| Some((chart.title, chart.limit?)))
+    }
+
+    /// The first alert that fires from this time on.
+    pub fn first_alert(&self, from_ns: u64) -> Option<FiredAlert> {
+        let intervals = self.dashboard.intervals;
+        let first = intervals.index(from_ns);
+        let fired = self.dashboard.alerts.iter().filter_map(|lane| {
+            let mut later = lane.states.iter().enumerate().skip(first);
+            let (index, _) = later.find(|(_, state)| **state == State::Firing)?;
+            let is_early = index == first && first > 0 && lane.states[first - 1] == State::Firing;
+            Some(FiredAlert { at_ns: intervals.end_of(index), name: lane.name.clone(), is_early })
+        });
+        fired.min()
     }
 
     /// The whole run with its faults.
@@ -79,8 +131,8 @@ impl Charts {
 
     /// The symptom that a page at this time would report.
     pub fn page(&self, until_ns: u64) -> &'static str {
-        let dashboard = self.dashboard.until(until_ns);
-        let has_any = |title| dashboard.chart(title).and_then(Chart::peak) > Some(0);
+        let charts = self.before(until_ns);
+        let has_any = |title| charts.peak(title) > Some(0);
         if has_any(COMPLAINTS) {
             "Customers report wrong or missing data."
         } else if has_any("Errors") {

@@ -137,7 +137,7 @@ pub struct Facilitation<'a> {
     /// What the team believes the cause to be.
     pub diagnosis: Option<&'a str>,
     /// The answer, once the facilitator has revealed it, with the run that the team has played.
-    pub revealed: Option<(&'a super::PlayedStep, &'a Run)>,
+    pub revealed: Option<(super::PostmortemStep<'a>, &'a Run)>,
 }
 
 impl Facilitation<'_> {

@@ -11,7 +11,8 @@ use wrack_plain_text::document::{Line, Tone};
 use wrack_plain_text::headline;
 use wrack_plain_text::human::link;
 use wrack_plain_text::text::{case, moment};
-use wrack_reports::{GamedayReader, RemedyRun, StepRuns};
+use wrack_play::{export_step, try_actions};
+use wrack_reports::{GamedayReader, StepRuns};
 use wrack_runner::{Catalogue, engines};
 use wrack_runs::gameday::{signals, stopped};
 use wrack_runs::group::{Group, GroupSummary};
@@ -199,10 +200,14 @@ impl DayRun<'_> {
             self.print_step(index + 1, &done, &group)?;
             self.day.steps.push(done);
             let stop = stopped(&playlist.stops, standing, &runs);
-            let answer = step.exercise.answer.clone();
-            let runs =
-                StepRuns { index, run: example_run, remedies: Vec::new(), answer, evidence: None };
-            self.run_remedies(step, runs, stop.is_some())?;
+            let mut remedy_runs =
+                self.run_remedies(step, index, example_run.seed, stop.is_some())?;
+            self.remedies.write(&step.remedies, index, &mut remedy_runs, &self.page.out)?;
+            let mut exported = export_step(step, index, example_run, &remedy_runs, self.designs);
+            if exported.evidence.is_some() {
+                exported.actions = try_actions(step, self.designs, exported.run.seed);
+            }
+            self.runs.push(exported);
             if let Some(because) = stop {
                 self.stop(index + 1, because)?;
             }
@@ -224,16 +229,18 @@ impl DayRun<'_> {
     fn run_remedies(
         &mut self,
         step: &Step,
-        mut runs: StepRuns,
+        index: usize,
+        seed: u64,
         stops: bool,
-    ) -> Result<(), Failure> {
-        for (remedy, placed) in step.remedies.iter().zip(&self.placed[runs.index]) {
+    ) -> Result<Vec<remedies::RemedyRun>, Failure> {
+        let mut runs = Vec::new();
+        for (remedy, placed) in step.remedies.iter().zip(&self.placed[index]) {
             let run = match placed {
                 Err(why) => Err(why.clone()),
                 Ok(_) if stops && remedy.plan.scenario.system().is_some() => {
                     Err("a stop condition ended the day".into())
                 }
-                Ok(designs) => remedies::run(&mut self.work, designs, remedy, runs.run.seed),
+                Ok(designs) => remedies::run(&mut self.work, designs, remedy, seed),
             };
             if !step.hidden {
                 let result = run.as_ref().map_or_else(
@@ -243,16 +250,9 @@ impl DayRun<'_> {
                 let line = labelled("").text(format!("remedy: {} → ", remedy.title));
                 self.print(line.join(result).hang_at(10))?;
             }
-            runs.remedies.push(RemedyRun { title: remedy.title.clone(), run });
+            runs.push(run);
         }
-        runs.evidence = plan::evidence(self.designs, step, &runs);
-        if let Some(evidence) = runs.evidence.as_mut().filter(|_| !step.exercise.actions.is_empty())
-        {
-            evidence.action_effects = wrack_play::action_effects(step, self.designs, runs.run.seed);
-        }
-        self.remedies.write(step, &mut runs, &self.page.out)?;
-        self.runs.push(runs);
-        Ok(())
+        Ok(runs)
     }
 
     fn print_step_pages(&self) -> Result<(), Failure> {

@@ -5,15 +5,13 @@ use std::ops::Range;
 use wrack_explain::picture::observation;
 use wrack_history::Run;
 use wrack_history::gameday::Standing;
-use wrack_history::monitoring::Observation;
 use wrack_history::run::Slo;
-use wrack_reports::{Evidence, Recording, StepRuns};
 use wrack_runner::{Case, Catalogue, Purpose};
 use wrack_runs::gameday::shown;
 use wrack_runs::group::Group;
 use wrack_runs::pipeline::{self, Executed, PlannedGroup};
 use wrack_runs::tally::RunRecord;
-use wrack_scenario::{Plan, Signal, Step};
+use wrack_scenario::{Plan, Signal};
 
 use crate::commands::work::{self, Work};
 use crate::exit::Failure;
@@ -83,33 +81,6 @@ pub fn draw(case: Case<'_>, run: &mut Run) {
     if run.picture.budget.is_none() {
         run.picture.budget = observation::budget(case.scenario, run);
     }
-}
-
-/// The diagram, logs, charts and metrics of a step's example, and the charts and metrics of its remedies.
-pub fn evidence(designs: &Catalogue, step: &Step, runs: &StepRuns) -> Option<Evidence> {
-    let (observed, recording) = record(designs, &step.plan, &runs.run)?;
-    let mut evidence = Evidence::new(&observed, recording, &step.exercise);
-    for (remedy, ran) in step.remedies.iter().zip(&runs.remedies) {
-        let recorded = ran.run.as_ref().ok().and_then(|run| record(designs, &remedy.plan, run));
-        evidence.remedies.push(recorded.map(|(_, recording)| recording));
-    }
-    Some(evidence)
-}
-
-/// Observes and measures a run as `wrack play` does, if running its design again gives the same run.
-fn record(designs: &Catalogue, plan: &Plan, run: &Run) -> Option<(Observation, Recording)> {
-    let Plan { scenario, variant, .. } = plan;
-    let design = scenario.subject.is_none().then(|| designs.of(scenario))?;
-    let case = Case { scenario, design, variant };
-    let mut observed = case.is_cheap_to_repeat().then(|| observation::repeat(case, run))?;
-    if observed.run.trace_hash != run.trace_hash || observed.monitoring.traffic.is_empty() {
-        return None;
-    }
-    // The pages must show the alerts by which the step's signals were judged.
-    observed.run.picture.budget.clone_from(&run.picture.budget);
-    let baseline = wrack_play::baseline(case, designs, run.seed).ok();
-    let recording = Recording::new(&observed, baseline, scenario.alert);
-    Some((observed, recording))
 }
 
 /// A game day shows the SLOs and alerts of broken variants, too.

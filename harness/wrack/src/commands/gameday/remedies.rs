@@ -6,13 +6,15 @@ use serde::{Deserialize, Serialize};
 use wrack_history::alert::Alert;
 use wrack_history::run::Slo;
 use wrack_history::{Run, Verdict};
-use wrack_reports::{RemedyRun, StepRuns};
 use wrack_runner::{Case, Catalogue};
-use wrack_scenario::{Plan, Remedy, Step};
+use wrack_scenario::{Plan, Remedy};
 
 use crate::commands::work::Work;
 use crate::exit::Failure;
 use crate::results;
+
+/// The run of a remedy, or why it has none. That does not end the day.
+pub type RemedyRun = Result<Run, String>;
 
 /// The key `remedies` of `gameday.json`.
 #[derive(Default, Serialize, Deserialize)]
@@ -38,13 +40,7 @@ enum Outcome {
     NotRun { not_run: String },
 }
 
-/// Errors: why the remedy did not run. That does not end the day.
-pub fn run(
-    work: &mut Work,
-    designs: &Catalogue,
-    remedy: &Remedy,
-    seed: u64,
-) -> Result<Run, String> {
+pub fn run(work: &mut Work, designs: &Catalogue, remedy: &Remedy, seed: u64) -> RemedyRun {
     let Plan { scenario, variant, .. } = &remedy.plan;
     let case = Case { scenario, design: designs.of(scenario), variant };
     let executed = work.execute(&super::plan::observing(case, seed..seed + 1)).next();
@@ -55,11 +51,17 @@ pub fn run(
 }
 
 impl Stored {
-    /// Writes the results of the remedies of a step, and adds them.
-    pub fn write(&mut self, step: &Step, runs: &mut StepRuns, out: &Path) -> Result<(), Failure> {
-        for ((remedy, ran), number) in step.remedies.iter().zip(&mut runs.remedies).zip(1..) {
-            let (step, name, title) = (runs.index + 1, remedy.name.to_string(), ran.title.clone());
-            let outcome = match &mut ran.run {
+    /// Writes the results of the remedies of the step with this index, and adds them.
+    pub fn write(
+        &mut self,
+        remedies: &[Remedy],
+        index: usize,
+        runs: &mut [RemedyRun],
+        out: &Path,
+    ) -> Result<(), Failure> {
+        for ((remedy, ran), number) in remedies.iter().zip(runs).zip(1..) {
+            let (step, name, title) = (index + 1, remedy.name.to_string(), remedy.title.clone());
+            let outcome = match ran {
                 Err(why) => Outcome::NotRun { not_run: why.clone() },
                 Ok(run) => {
                     let result = format!("step-{step}/remedy-{number}");
@@ -76,12 +78,9 @@ impl Stored {
 
     /// Reads the results of the remedies of the step with this index.
     pub fn read(&self, index: usize, out: &Path) -> Result<Vec<RemedyRun>, Failure> {
-        let read = |done: &RemedyDone| {
-            let run = match &done.outcome {
-                Outcome::Ran { result, .. } => Ok(results::read(&out.join(result))?),
-                Outcome::NotRun { not_run } => Err(not_run.clone()),
-            };
-            Ok(RemedyRun { title: done.title.clone(), run })
+        let read = |done: &RemedyDone| match &done.outcome {
+            Outcome::Ran { result, .. } => results::read(&out.join(result)).map(Ok),
+            Outcome::NotRun { not_run } => Ok(Err(not_run.clone())),
         };
         self.remedies.iter().filter(|done| done.step == index + 1).map(read).collect()
     }

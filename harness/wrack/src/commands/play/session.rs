@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
-use wrack_play::{Day, DayRecord, Mode, Request, Role, Sandbox, SandboxRecord};
-use wrack_reports::play::Postmortem;
+use wrack_play::{Day, DayRecord, Mode, Postmortem, Request, Role, Sandbox, SandboxRecord};
 
 use crate::commands::files;
 use crate::exit::Failure;

@@ -314,7 +314,11 @@ fn the_offline_pages_have_a_live_diagram_and_only_the_facilitator_has_the_effect
     }
     assert!(dashboard.contains("node is-down") && dashboard.contains("Replace &#60;b"));
     assert!(!dashboard.contains("Helped"));
-    assert!(left(&path, "facilitator-1.html").contains("Helped: unsuccessful requests"));
+    let facilitator = left(&path, "facilitator-1.html");
+    let action = between(&facilitator, "<details class=\"remedy\">", "</details>");
+    for words in ["Helped: unsuccessful requests", "Doing nothing", "Errors over time"] {
+        assert!(action.contains(words), "{words}");
+    }
 }
 
 #[test]

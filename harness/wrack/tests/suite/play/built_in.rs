@@ -1,8 +1,7 @@
 //! Every step of the built-in days is worth playing.
 
 use serde_json::{Value, json};
-use wrack_play::{Day, Mode, Role};
-use wrack_reports::play::ActionEffect;
+use wrack_play::{ActionEffect, Day, Mode, Role};
 use wrack_runner::Catalogue;
 use wrack_scenario::{Playlist, bring_in_files, read, read_playlist};
 

@@ -1,8 +1,7 @@
 //! An exercise: what the team is told, what its actions do, and what the post-mortem says.
 
 use serde_json::{Value, json};
-use wrack_play::{Day, Flaw, Mode, Role};
-use wrack_reports::play::Impact;
+use wrack_play::{Day, Flaw, Impact, Mode, Role};
 use wrack_runner::Catalogue;
 use wrack_scenario::{read, read_playlist};
 

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::json;
-use wrack_play::{Mode, Role, generate};
-use wrack_reports::play::Finding;
+use wrack_play::{Finding, Mode, Role, generate};
 use wrack_runner::Catalogue;
 use wrack_scenario::read;
 

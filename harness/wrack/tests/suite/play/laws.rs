@@ -3,8 +3,7 @@
 use serde_json::json;
 use wrack_history::digest::Digest;
 use wrack_history::duration::SECOND;
-use wrack_play::Role;
-use wrack_reports::play::{Finding, Impact, Mitigation, PlayedStep};
+use wrack_play::{Finding, Impact, Mitigation, PlayedStep, Role};
 
 use super::exercise::{STEP, open, row, seek, send};
 use super::{commands, has_all_cases, part};

@@ -1,16 +1,16 @@
 //! The post-mortem of an exercise as Markdown, for a wiki or a ticket.
 
-use super::{PlayedStep, Postmortem, clock};
+use super::{Comparison, PostmortemPage, PostmortemStep, clock};
 use crate::plain::markdown;
 
-pub(super) fn document(postmortem: &Postmortem) -> String {
+pub(super) fn document(postmortem: &PostmortemPage<'_>) -> String {
     let mut parts = vec![
-        format!("# Post-mortem: {}", markdown(&postmortem.title)),
-        markdown(&postmortem.objective),
-        postmortem.summary(),
+        format!("# Post-mortem: {}", markdown(postmortem.title)),
+        markdown(postmortem.objective),
+        postmortem.summary.clone(),
         "## Action items".into(),
     ];
-    let items = postmortem.all_items().into_iter().map(|item| {
+    let items = postmortem.items.iter().map(|item| {
         let owner = if item.owner.is_empty() {
             String::new()
         } else {
@@ -33,26 +33,24 @@ pub(super) fn document(postmortem: &Postmortem) -> String {
     parts.join("\n\n") + "\n"
 }
 
-fn of_step(step: &PlayedStep) -> Vec<String> {
-    let diagnosis = step.diagnosis.as_ref().map_or("None was recorded.", |moment| &moment.text);
+fn of_step(step: &PostmortemStep<'_>) -> Vec<String> {
+    let diagnosis = step.diagnosis.unwrap_or("None was recorded.");
     let mut parts = vec![
-        format!("## Step {}: {}", step.number, markdown(&step.title)),
-        format!("**Reported:** {}", markdown(&step.question)),
+        format!("## Step {}: {}", step.number, markdown(step.title)),
+        format!("**Reported:** {}", markdown(step.question)),
         format!("**The team's diagnosis:** {}", markdown(diagnosis)),
-        format!("**Root cause:** {}", markdown(&step.answer)),
+        format!("**Root cause:** {}", markdown(step.answer)),
     ];
-    let header = ["Metric"].into_iter().chain(step.columns().into_iter().map(|(name, _)| name));
-    let rows =
-        step.rows().into_iter().map(|(name, values)| [name].into_iter().chain(values).collect());
-    parts.extend([
-        table(&Vec::from_iter(header), rows),
-        markdown(&step.method()),
-        "### Actions".into(),
-    ]);
+    let Comparison { headings, rows, note, .. } = &step.comparison;
+    let header = ["Metric"].into_iter().chain(headings.iter().copied());
+    let rows = rows.iter().map(|(name, figures)| {
+        [name.clone()].into_iter().chain(figures.iter().map(ToString::to_string)).collect()
+    });
+    parts.extend([table(&Vec::from_iter(header), rows), markdown(note), "### Actions".into()]);
     let actions = step
         .actions
         .iter()
-        .map(|action| vec![clock(action.at_ns), action.title.clone(), action.result()]);
+        .map(|(ns, title, result)| vec![clock(*ns), (*title).into(), result.clone()]);
     parts.push(if step.actions.is_empty() {
         "The team took no action.".into()
     } else {

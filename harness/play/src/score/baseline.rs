@@ -9,10 +9,8 @@ use wrack_history::served::{Due, Latencies, availability, due, time_without_serv
 use wrack_history::service_map::SLOW_FACTOR;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Moment, NodeIndex, Run};
-
-use super::Charts;
-use crate::gameday::dashboard::{Dashboard, EVENT_LAG, LATENCY, QUEUE_DEPTH};
-use crate::gameday::logs::{self, Level};
+use wrack_plain_text::text;
+use wrack_reports::play::{Charts, EVENT_LAG, LATENCY, QUEUE_DEPTH, server_lines};
 
 /// Runs are compared over these numbers of seconds. A small excess shows only in a long window.
 const WINDOWS: [usize; 3] = [1, 5, 20];
@@ -38,7 +36,7 @@ pub struct Baseline {
     /// The number of its requests, if it is a whole run.
     pub(super) requests: Option<u64>,
     counts: Counts,
-    dashboard: Dashboard,
+    charts: Charts,
     /// Whether it has faults that the team cannot end. They strike at other moments in each run.
     has_faults: bool,
     log_patterns: BTreeMap<(NodeIndex, String), u64>,
@@ -127,7 +125,7 @@ impl Baseline {
             slow_ns,
             requests: (usual_until_ns == u64::MAX).then_some(all),
             counts,
-            dashboard: charts.dashboard.until(end_ns),
+            charts: charts.before(end_ns),
             has_faults: run.faults.iter().any(|fault| !is_action_id(fault.id)),
             log_patterns: log_patterns(observation, end_ns),
         }
@@ -142,7 +140,7 @@ impl Baseline {
     pub(super) fn symptoms(
         &self,
         observation: &Observation,
-        dashboard: &Dashboard,
+        charts: &Charts,
         first: usize,
         end_ns: u64,
     ) -> Vec<Symptom> {
@@ -163,8 +161,8 @@ impl Baseline {
         // Some request is always the slowest, so a few overdue requests are no symptom, unless all clients wait.
         compare(&found.overdue, &usual.overdue, true, |_| SymptomKind::Waiting);
         compare(&found.outages, &usual.outages, self.has_faults, |_| SymptomKind::Waiting);
-        for (index, (from_ns, to_ns)) in dashboard.intervals.spans().enumerate() {
-            for kind in self.high_gauges(dashboard, index) {
+        for (index, (from_ns, to_ns)) in charts.spans().enumerate() {
+            for kind in self.high_gauges(charts, index) {
                 all.extend((second_of(from_ns).max(first)..=second_of(to_ns - 1)).map(|second| {
                     let ns = to_ns.min((second as u64 + 1) * SECOND);
                     Symptom { second, from_ns: ns, to_ns: ns, kind }
@@ -176,16 +174,14 @@ impl Baseline {
     }
 
     /// A symptom for each chart that is above its limit in an interval, and one if events pile up.
-    fn high_gauges(&self, dashboard: &Dashboard, index: usize) -> Vec<SymptomKind> {
+    fn high_gauges(&self, charts: &Charts, index: usize) -> Vec<SymptomKind> {
         let is_above = |title: &str, limit: u64| {
-            let peak = self.dashboard.chart(title).and_then(|chart| chart.peak()).unwrap_or(0);
-            let mut lines = dashboard.chart(title).into_iter().flat_map(|chart| &chart.lines);
-            lines.any(|line| line.values[index] > Some(limit.max(peak + peak / 4)))
+            let peak = self.charts.peak(title).unwrap_or(0);
+            charts.value(title, index) > Some(limit.max(peak + peak / 4))
         };
-        let limits = dashboard.charts.iter().filter_map(|chart| Some((chart.title, chart.limit?)));
-        let high = limits.filter(|(title, limit)| is_above(title, *limit));
+        let high = charts.limits().filter(|(title, limit)| is_above(title, *limit));
         let kind = |title| if title == LATENCY { SymptomKind::Latency } else { SymptomKind::Data };
-        let has_no_slo = dashboard.chart(EVENT_LAG).is_some_and(|chart| chart.limit.is_none());
+        let has_no_slo = charts.limits().all(|(title, _)| title != EVENT_LAG);
         let has_backlog =
             has_no_slo && is_above(EVENT_LAG, BACKLOG_NS) && is_above(QUEUE_DEPTH, BACKLOG_EVENTS);
         high.map(|(title, _)| kind(title)).chain(has_backlog.then_some(SymptomKind::Data)).collect()
@@ -201,7 +197,7 @@ impl Baseline {
     ) -> bool {
         let parts = observation.run.call_graph.iter().flat_map(|graph| &graph.parts);
         let parts = parts.filter(|part| nodes.iter().any(|node| part.nodes.contains(node)));
-        let names = nodes.iter().map(|node| without_digits(&logs::name(observation, *node)));
+        let names = nodes.iter().map(|node| without_digits(&text::node(&observation.run, *node)));
         let names = Vec::from_iter(names.chain(parts.map(|part| without_digits(&part.name))));
         log_patterns(observation, end_ns).iter().any(|(pattern, count)| {
             let (node, text) = pattern;
@@ -313,10 +309,9 @@ pub(super) fn second_of(ns: u64) -> usize {
 
 /// How often each server has logged each text, apart from its numbers.
 fn log_patterns(observation: &Observation, end_ns: u64) -> BTreeMap<(NodeIndex, String), u64> {
-    let entries = logs::of_servers(observation, end_ns).filter(|entry| entry.level >= Level::Info);
     let mut counts = BTreeMap::new();
-    for entry in entries.take(LINES_MAX) {
-        *counts.entry((entry.node, without_digits(&entry.text(observation)))).or_default() += 1;
+    for (node, line) in server_lines(observation, end_ns).take(LINES_MAX) {
+        *counts.entry((node, without_digits(&line))).or_default() += 1;
     }
     counts
 }

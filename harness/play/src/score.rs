@@ -1,5 +1,8 @@
 //! What an incident cost in one run of an exercise, and whether an action changed that.
 
+mod baseline;
+mod figures;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::action::is_action_id;
@@ -7,17 +10,14 @@ use wrack_history::duration::SECOND;
 use wrack_history::extent::Extent;
 use wrack_history::monitoring::Observation;
 use wrack_history::served::due;
-use wrack_history::setting::percent;
 use wrack_history::{SmolStr, Verdict};
-use wrack_plain_text::extent;
+use wrack_plain_text::{extent, text};
+use wrack_reports::play::{COMPLAINTS, Charts, EVENT_LAG, FiredAlert, LATENCY, counted_ns};
 use wrack_scenario::Alerting;
 
-use super::Charts;
-use super::baseline::{Baseline, STRAY_EVENTS, Symptom, SymptomKind, second_of};
-use crate::error_budget::counted_ns;
-use crate::gameday::dashboard::{COMPLAINTS, Chart, EVENT_LAG, Intervals, LATENCY, Line, State};
-use crate::gameday::figures::Figure;
-use crate::text;
+pub(crate) use baseline::{Baseline, FAILED_PERCENT_MAX};
+use baseline::{STRAY_EVENTS, Symptom, SymptomKind, second_of};
+pub(crate) use figures::{TIME_TO_MITIGATE, columns};
 
 /// An incident counts as mitigated only if the exercise goes on for this long without a symptom, or twice as long if the
 /// baseline has failures of its own.
@@ -29,7 +29,6 @@ const DIFFERENCE_PERCENT_MIN: u64 = 15;
 const DIFFERENCE_MIN: u64 = 5;
 /// Late failures count as chance only after an incident with this many times as many failures and symptoms.
 const STRAY_FACTOR: u64 = 10;
-pub(in crate::gameday) const TIME_TO_MITIGATE: &str = "Time to mitigate";
 /// The charts that a post-mortem compares.
 const COMPARED: [&str; 5] = ["Errors", COMPLAINTS, LATENCY, EVENT_LAG, "Staleness"];
 
@@ -43,11 +42,8 @@ pub struct Score {
     pub began_ns: Option<u64>,
     /// When the incident began: with the change of a fault that shortly precedes the first symptom.
     onset_ns: Option<u64>,
-    /// When the first alert fired, and its name.
-    pub alert: Option<(u64, String)>,
-    /// Whether that alert was firing before the first fault.
-    is_alert_early: bool,
-    has_alerts: bool,
+    /// The first alert from the first fault on.
+    pub alert: Option<FiredAlert>,
     /// When the first symptom showed.
     pub first_symptom_ns: Option<u64>,
     /// Whether all symptoms ended.
@@ -70,14 +66,13 @@ pub struct Score {
     /// The target and period of the error budget.
     budget: Option<Alerting>,
     /// For each violated guarantee except liveness: the number of violations in the whole run, in words.
-    pub(super) violations: BTreeMap<SmolStr, String>,
+    violations: BTreeMap<SmolStr, String>,
     /// The guarantees that were checked and passed.
     passed: BTreeSet<SmolStr>,
     /// Whether all guarantees except liveness passed.
-    pub(super) are_guarantees_passed: bool,
-    pub(super) intervals: Intervals,
-    /// One line for each chart in [`COMPARED`] that the run has.
-    pub(super) charts: Vec<Chart>,
+    are_guarantees_passed: bool,
+    /// The charts in [`COMPARED`] that the run has.
+    charts: Charts,
 }
 
 /// Whether the symptoms of an incident ended.
@@ -108,7 +103,7 @@ pub enum Impact {
 
 impl Score {
     /// Measures a run. A symptom is a second before `end_ns` in which it is worse than the baseline.
-    pub fn new(
+    pub(crate) fn new(
         observation: &Observation,
         charts: &Charts,
         baseline: &Baseline,
@@ -118,33 +113,20 @@ impl Score {
         let run = &observation.run;
         // An alert can fire after the load has ended.
         let is_whole = end_ns >= run.phases.quiet_end_ns;
-        let dashboard = charts.dashboard.until(if is_whole { charts.end_ns() } else { end_ns });
-        let intervals = dashboard.intervals;
+        let charts = charts.before(if is_whole { charts.end_ns() } else { end_ns });
         let faults = Vec::from_iter(run.faults.iter().filter(|fault| !is_action_id(fault.id)));
         let began_ns = faults.iter().filter_map(|fault| fault.injected_ns).min();
-        let first = intervals.index(began_ns.unwrap_or(0));
         let mut symptoms =
-            baseline.symptoms(observation, &dashboard, second_of(began_ns.unwrap_or(0)), end_ns);
+            baseline.symptoms(observation, &charts, second_of(began_ns.unwrap_or(0)), end_ns);
         symptoms.retain(|symptom| symptom.from_ns <= end_ns);
         let requests = Vec::from_iter(due(run).filter(|request| request.is_counted));
         let slow = requests
             .iter()
             .filter(|request| request.is_served && request.latency_ns > Some(baseline.slow_ns));
-        let fired = dashboard.alerts.iter().filter_map(|lane| {
-            let later = lane.states.iter().enumerate().skip(first);
-            let (index, _) = later.into_iter().find(|(_, state)| **state == State::Firing)?;
-            let is_early = index == first && first > 0 && lane.states[first - 1] == State::Firing;
-            Some((intervals.end_of(index), lane.name.clone(), is_early))
-        });
-        let fired = fired.min();
         // Liveness is judged only after the faults have ended, so it would count against the run that ends them early.
         let violated = extent::all(run).into_iter().filter(|extent| !is_liveness(&extent.code));
         let violated = violated.map(|extent| (extent.code.clone(), extent::amount(&extent)));
         let passed = run.judgements.iter().filter(|judgement| judgement.verdict == Verdict::Valid);
-        let combined = |chart: &Chart| Chart {
-            lines: vec![Line { name: String::new(), values: chart.combined() }],
-            ..chart.clone()
-        };
         let first_symptom_ns = symptoms.iter().map(|symptom| symptom.from_ns).min();
         let calm_ns_min = if baseline.is_noisy() { 2 * CALM_NS_MIN } else { CALM_NS_MIN };
         let calm_ns_min = calm_ns_min.min(end_ns / 4);
@@ -156,9 +138,7 @@ impl Score {
         Self {
             began_ns,
             onset_ns: first_symptom_ns.and_then(|ns| onset(changes_ns, ns)).or(began_ns),
-            is_alert_early: fired.as_ref().is_some_and(|(.., is_early)| *is_early),
-            alert: fired.map(|(ns, name, _)| (ns, name)),
-            has_alerts: !dashboard.alerts.is_empty(),
+            alert: charts.first_alert(began_ns.unwrap_or(0)),
             first_symptom_ns,
             mitigation: Mitigation::of(of_incident, end_ns, calm_ns_min),
             recovery: Mitigation::of(split_strays(&of_service, calm_ns_min).0, end_ns, calm_ns_min),
@@ -179,12 +159,7 @@ impl Score {
             are_guarantees_passed: run.judgements.iter().all(|judgement| {
                 judgement.verdict == Verdict::Valid || is_liveness(&judgement.code)
             }),
-            intervals,
-            charts: COMPARED
-                .iter()
-                .filter_map(|title| dashboard.chart(title))
-                .map(combined)
-                .collect(),
+            charts: charts.only(&COMPARED),
         }
     }
 
@@ -209,87 +184,14 @@ impl Score {
     }
 
     /// Whether this response brings the service back sooner than doing nothing does, but leaves the data damaged.
-    pub(super) fn restores_only_service(&self, idle: &Self) -> bool {
+    pub(crate) fn restores_only_service(&self, idle: &Self) -> bool {
         let Mitigation::At(ns) = self.recovery else { return false };
         !self.is_calm_after(u64::MAX) && !idle.recovery.is_calm_after(ns + SECOND)
     }
 
     /// The start of the incident. Without a fault, it is the first symptom.
-    pub(in crate::gameday) fn origin_ns(&self) -> Option<u64> {
+    pub(crate) fn origin_ns(&self) -> Option<u64> {
         self.onset_ns.or(self.first_symptom_ns)
-    }
-
-    /// The metrics of a post-mortem. Its times count from `origin_ns`.
-    pub(in crate::gameday) fn figures(&self, origin_ns: u64) -> Vec<(&'static str, Figure)> {
-        let since_origin = |ns: u64| text::short_duration(ns.saturating_sub(origin_ns));
-        let alert = match &self.alert {
-            Some((_, name)) if self.is_alert_early => {
-                Figure::new("unknown", format!("({name} fired before any fault)"))
-            }
-            Some((ns, name)) => Figure::new(since_origin(*ns), format!("({name})")),
-            None if self.has_alerts => Figure::new("no alert fired", ""),
-            None => Figure::new("unknown", "(the run has no alerts)"),
-        };
-        let of_requests = format!("of {}", text::count(self.requests));
-        let mut all = vec![
-            ("Time to the first alert", alert),
-            (TIME_TO_MITIGATE, self.time_to_mitigate(since_origin)),
-            ("Unsuccessful requests", Figure::new(text::count(self.failed), of_requests)),
-            ("Slow requests", Figure::new(text::count(self.slow), "")),
-            ("Error budget spent", self.budget_spent()),
-        ];
-        if self.sees_complaints() {
-            all.push((COMPLAINTS, Figure::new(text::count(self.complaints), "")));
-        }
-        all
-    }
-
-    /// Whether the run was observed closely enough to know when users got wrong answers.
-    pub(in crate::gameday) fn sees_complaints(&self) -> bool {
-        self.charts.iter().any(|chart| chart.title == COMPLAINTS)
-    }
-
-    fn time_to_mitigate(&self, since_origin: impl Fn(u64) -> String) -> Figure {
-        let mut notes = Vec::new();
-        let recovered_ns = match self.recovery {
-            Mitigation::At(ns) if !self.is_calm_after(ns + SECOND) => Some(ns),
-            _ => None,
-        };
-        notes.extend(
-            recovered_ns.map(|ns| format!("the service recovered after {}", since_origin(ns))),
-        );
-        let lost = self.violations.get("LOST");
-        let value = match self.mitigation {
-            Mitigation::NoSymptom => "no symptom".into(),
-            Mitigation::At(ns) => since_origin(ns),
-            _ if recovered_ns.is_some() && lost.is_some() => "partly mitigated".into(),
-            Mitigation::Unclear(ns) => {
-                notes.push(format!("the calm after {} is too short to tell", since_origin(ns)));
-                "unknown".into()
-            }
-            Mitigation::Never if recovered_ns.is_none() => return Figure::new("not mitigated", ""),
-            Mitigation::Never => "not mitigated".into(),
-        };
-        match lost {
-            Some(lost) => notes.push(format!("data was lost: {lost}")),
-            None if recovered_ns.is_some() => notes.push("wrong or late data lasted longer".into()),
-            None => {}
-        }
-        if self.strays > 0 {
-            let strays = text::counted(self.strays, "failures");
-            notes.push(format!("not counting {strays} much later"));
-        }
-        let note = if notes.is_empty() { String::new() } else { format!("({})", notes.join("; ")) };
-        Figure::new(value, note)
-    }
-
-    /// The failed requests as a share of those that the objective allows in its whole period.
-    fn budget_spent(&self) -> Figure {
-        let Some(budget) = self.budget else { return Figure::new("unknown", "(too few requests)") };
-        let spent = budget.share_spent(self.failed, self.usual_requests, self.counted_ns);
-        let terms =
-            format!("of {} days at {}", budget.days(), percent(budget.objective_per_million));
-        Figure::new(text::share_used(spent.into()), terms)
     }
 
     /// Whether this is clearly the better response. If each is better in some way, ending the symptoms counts most, then
