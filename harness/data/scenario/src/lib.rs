@@ -30,6 +30,7 @@ mod imports;
 mod interpolation;
 mod key;
 mod load_shape;
+mod migration;
 mod objective;
 mod openslo;
 mod overrides;

@@ -7,8 +7,6 @@ use crate::form::Form;
 const DEFAULT: u32 = 2;
 /// The affinity mask has one word.
 const MAX: i64 = 64;
-/// The last revision of the engine in which every host had one processor.
-const SINGLE_PROCESSOR_REVISION: u32 = 22;
 
 pub(crate) const FORM: Form = Form::Whole(1, MAX);
 
@@ -17,12 +15,5 @@ impl Scenario {
     pub fn processors(&self) -> u32 {
         let stated = self.system().and_then(|system| system.processors);
         stated.or(self.regression.processors).unwrap_or(DEFAULT)
-    }
-
-    /// Uses the default of this revision, so that a stored or kept run has the same threads again.
-    pub fn use_processors_of(&mut self, revision: u32) {
-        if revision <= SINGLE_PROCESSOR_REVISION && self.subject.is_some() {
-            self.regression.processors.get_or_insert(1);
-        }
     }
 }

@@ -361,7 +361,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         budget,
     };
     if let Some(revision) = scenario.revision {
-        scenario.use_processors_of(revision);
+        scenario.migrate_from(revision);
     }
     findings.report_all(checks::size::judge(&scenario, size_span));
     findings.report_all(checks::guarantee::judge(&scenario, &scope, &codes, workload_span));

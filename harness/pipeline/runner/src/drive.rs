@@ -222,7 +222,6 @@ pub fn prepare(request: &RunRequest<'_>, ClientSet { names, clients, .. }: Clien
         events_max: scenario.budget.events,
         capacities: capacities.collect(),
         connections: crate::clients::connections(request),
-        has_peer_connections: scenario.has_separate_peer_connections(),
         first_caller: None,
         load_ends_ns: quiet_end_ns,
         reconfigurations: nemesis.borrow().reconfigurations(),

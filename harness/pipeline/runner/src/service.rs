@@ -4,7 +4,6 @@ use std::sync::{Mutex, PoisonError};
 
 use wrack_history::FaultKind;
 use wrack_history::catalogue::EngineInfo;
-use wrack_history::mechanism::TcpBehaviour;
 use wrack_sim::driver::Refusal;
 use wrack_tokio_service::{Runtime, Service, Setup, Software};
 
@@ -124,16 +123,13 @@ fn run_watched(
             omitted_tcp,
         };
         drive(&request, clients, |request, start| {
-            // A kept regression of an earlier release repeats its run.
-            let is_current = scenario.has_separate_peer_connections();
             let setup = Setup {
                 software,
                 runtime,
                 cluster: request.cluster(),
                 needs_disk: scenario.sets_sync_latency(),
                 heal_ns: phases(&scenario).heal_ns,
-                omitted_tcp: if is_current { omitted_tcp } else { TcpBehaviour::ALL },
-                may_keep_names: is_current,
+                omitted_tcp,
             };
             wrack_tokio_service::start(setup, start, pulse)
         })

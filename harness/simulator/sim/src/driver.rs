@@ -49,8 +49,6 @@ pub struct Start {
     pub is_monitored: bool,
     /// Which requests of simulated clients share a connection, and so arrive in order.
     pub connections: Connections,
-    /// Whether each connection between two servers of a tokio service keeps its own order.
-    pub has_peer_connections: bool,
     /// The first server that calls others as a client does, in an architecture.
     pub first_caller: Option<usize>,
 }
@@ -82,7 +80,6 @@ impl Start {
             reconfigurations: Reconfigurations::default(),
             is_monitored: false,
             connections: Connections::PerClient,
-            has_peer_connections: false,
             first_caller: None,
         }
     }

@@ -22,7 +22,6 @@ pub(crate) struct Drive {
     host: NodeId,
     pub disk: Disk,
     sync_latency: Delay,
-    may_keep_names: bool,
     /// The syncs in progress, with the time and outcome of each. They end in order.
     syncs: VecDeque<(u64, SyncOutcome, Sync)>,
     faults: BTreeMap<FaultHandle, DiskFault>,
@@ -31,12 +30,11 @@ pub(crate) struct Drive {
 }
 
 impl Drive {
-    pub fn new(host: NodeId, disk: Disk, sync_latency: Delay, may_keep_names: bool) -> Self {
+    pub fn new(host: NodeId, disk: Disk, sync_latency: Delay) -> Self {
         Self {
             host,
             disk,
             sync_latency,
-            may_keep_names,
             syncs: VecDeque::new(),
             faults: BTreeMap::new(),
             traced_losses: 0,
@@ -106,7 +104,7 @@ impl Drive {
         drop(self.disk.take_syncs());
         let mut stream = Stream::new(state.seed, Purpose::Crash, self.host.0.into(), state.now_ns);
         let tail = chance.draw(&mut stream, self.disk.unsynced());
-        let keeps_names = self.may_keep_names && stream.chance(KEEPS_NAMES_PER_MILLION);
+        let keeps_names = stream.chance(KEEPS_NAMES_PER_MILLION);
         let lost = self.disk.lose_power(Tail {
             changes: tail.lucky_records,
             torn_bytes: tail.torn_bytes,

@@ -68,15 +68,12 @@ pub struct Setup {
     pub heal_ns: u64,
     /// What its TCP connections do not do.
     pub omitted_tcp: &'static [TcpBehaviour],
-    /// Whether a rename can survive a crash that loses the contents of a file.
-    pub may_keep_names: bool,
 }
 
 /// The hosts and links of a run.
 pub(crate) struct Wiring {
     pub config: EngineConfig,
     pub connections: Connections,
-    pub has_peer_connections: bool,
 }
 
 struct Run {
@@ -101,7 +98,6 @@ pub fn start(setup: Setup, start: Start, pulse: Pulse) -> Result<Box<dyn Driver>
         observer,
         windows,
         connections,
-        has_peer_connections,
         ..
     } = start;
     if setup.runtime == Runtime::Turmoil && config.names.len() > HOSTS_MAX {
@@ -120,7 +116,7 @@ pub fn start(setup: Setup, start: Start, pulse: Pulse) -> Result<Box<dyn Driver>
     context.pulse.observe(&machine);
     let mut recorder = Recorder::new(config.trace, true);
     recorder.keep_within(windows.unwrap_or_default());
-    let wiring = Wiring { config, connections, has_peer_connections };
+    let wiring = Wiring { config, connections };
     let mut hosts = Hosts::start(&setup, &wiring, &names, (context, machine), recorder);
     let config = &wiring.config;
     let clients = (0..).map(NodeId).skip(config.servers).zip(clients);
@@ -162,7 +158,6 @@ impl Hosts {
                 id,
                 disk.clone(),
                 config.environment.sync_latency.clone(),
-                setup.may_keep_names,
             )
         });
         let mut hosts = Self {

@@ -22,9 +22,6 @@ use crate::exit::Failure;
 use crate::results;
 use crate::source::Source;
 
-/// The first revision of the engine whose seeds draw stalls in memory.
-const FIRST_WITH_MEMORY_STALLS: u32 = 20;
-
 /// A stored result, and what is needed to repeat its run.
 #[derive(Clone)]
 pub struct Rerun {
@@ -86,12 +83,7 @@ impl Rerun {
             errln!("{name} is not what the result was made with, so the run can differ");
         }
         let mut scenario = Scenario { branches: result.branches.clone(), ..scenario };
-        if result.revision < determinism::revision().min(FIRST_WITH_MEMORY_STALLS)
-            && scenario.subject.is_some()
-        {
-            scenario.stalls_per_million.get_or_insert(0);
-        }
-        scenario.use_processors_of(result.revision);
+        scenario.migrate_from(result.revision);
         scenario.regression.stretches |=
             scenario.kind == ScenarioKind::Search && scenario.system().is_some();
         let design = designs.of(&scenario);

@@ -66,6 +66,19 @@ fn a_fixed_bug_passes_after_as_many_variations_as_its_rate_needs() {
 }
 
 #[test]
+fn a_regression_that_was_kept_under_other_rules_is_unknown_if_its_bug_does_not_show() {
+    let folder = tempfile::tempdir().unwrap();
+    for (kept, code) in [(23, 2), (24, 0)] {
+        let rate = "regression = { failed = 20, variations = 20 }";
+        let text = format!("seed = 0\nrevision = {kept}\n{rate}\n{SCENARIO}{FIXED}");
+        write(&folder, "kept.toml", text);
+        let ran = run_in(folder.path(), &["gate", "kept.toml"]);
+        assert_eq!(ran.code, code, "{}{}", ran.out, ran.err);
+        assert_eq!(ran.err.contains("kept with revision"), code == 2, "{}", ran.err);
+    }
+}
+
+#[test]
 fn a_seed_that_shows_its_anomaly_runs_alone() {
     for ran in check("seed = 3", BLIND, true) {
         assert!(!(ran.out + &ran.err).contains(VARIATION));

@@ -73,9 +73,7 @@ impl<'a> Homes<'a> {
         let must_spread = (is_design || !scenario.capacities.is_empty())
             && scenario.subject.is_none()
             && self.entries.len() > 1;
-        if (region.is_none() && scenario.routes.is_empty() && !must_spread)
-            || scenario.was_kept_with_simple_clients()
-        {
+        if region.is_none() && scenario.routes.is_empty() && !must_spread {
             return None;
         }
         let mut tiers = self.tiers(client);

@@ -312,7 +312,7 @@ fn input(
         branches: scenario.branches.iter().map(|branch| (branch.at_ns, branch.seed)).collect(),
         environment: scenario.environment.clone(),
         has_separate_sessions: scenario.has_separate_sessions(),
-        has_separate_peer_connections: scenario.has_separate_peer_connections(),
+        has_separate_peer_connections: true,
         disk_model: power_failures::model(scenario),
         is_traced,
         stalls_until_ns,

@@ -171,9 +171,7 @@ impl Links {
         if wiring.connections != Connections::PerClient {
             network.separate_sessions();
         }
-        if wiring.has_peer_connections {
-            network.separate_peer_connections();
-        }
+        network.separate_peer_connections();
         Self {
             network,
             hosts: addresses.into_iter().zip((0..).map(NodeId)).collect(),

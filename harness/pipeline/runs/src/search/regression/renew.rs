@@ -7,8 +7,8 @@ use wrack_history::fault::failpoints::FUNCTION;
 use wrack_history::refusal::Refusal;
 use wrack_history::{Run, ScenarioKind, SmolStr, Verdict};
 use wrack_plain_text::text::name_of;
-use wrack_runner::Case;
 use wrack_runner::catalogue::DesignEntry;
+use wrack_runner::{Case, determinism};
 use wrack_scenario::Scenario;
 use wrack_scenario::regression::{Notice, Rate, point_in_code};
 
@@ -198,6 +198,7 @@ impl<'a> Search<'a> {
         };
         let untested = self
             .why_untested()
+            .or_else(|| self.why_outdated())
             .map(|why| Notice::Doubt(format!("the regression has not tested its bug: {why}")));
         [untested.unwrap_or_else(|| self.statistics())]
             .into_iter()
@@ -234,6 +235,18 @@ impl<'a> Search<'a> {
         } else {
             changes.first().map(|function| format!("no {function} ended ok in {tried} variations"))
         }
+    }
+
+    /// Under other rules, a bug that does not show may be fixed, or may be out of reach.
+    fn why_outdated(&self) -> Option<String> {
+        let Case { scenario, design, .. } = self.case;
+        let kept = scenario.unrepeatable_revision(design.abilities.runs_on_any_engine)?;
+        Some(format!(
+            "it was kept with revision {kept} of the engine, whose clients and network behaved differently; \
+             run `wrack keep` on it with a version that has the bug, or set `revision = {}` if you know that \
+             the bug is fixed",
+            determinism::revision()
+        ))
     }
 
     fn statistics(&self) -> Notice {
