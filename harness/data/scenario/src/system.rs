@@ -6,6 +6,7 @@ mod date;
 mod delete;
 mod functions;
 mod health;
+mod normalised;
 mod operator;
 pub mod own;
 mod portable;
@@ -154,9 +155,6 @@ impl Subject {
 }
 
 /// The contents of `[system]`.
-///
-/// Baselines of the gate contain a digest of its `Debug` form, so another field would outdate them, unless
-/// `meaning.rs` of the gate leaves it out.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct System {
     /// The key `name`, or the name of the file without its extension.

@@ -6,8 +6,7 @@ use serde::{Deserialize, Serialize};
 use wrack_history::Catalogue;
 use wrack_history::setting::percent;
 use wrack_scenario::scenario::Budget;
-use wrack_scenario::system::{ImageSource, SearchLimits, Start};
-use wrack_scenario::{Expectation, Minimum, Remarks, Scenario, Secrets, System, metric_of};
+use wrack_scenario::{Expectation, Minimum, Remarks, Scenario, metric_of};
 
 /// The parts of a scenario on which the figures of one variant depend.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,8 +24,8 @@ impl Meaning {
         let mut text =
             wrack_scenario::write(&bare(scenario, variant), catalogue, &Remarks::default());
         // A system with a file of its own is what the gate tests, like the code of a design.
-        let system = scenario.system();
-        text.extend(system.filter(|system| system.source.is_empty()).map(described));
+        let system = scenario.system().filter(|system| system.source.is_empty());
+        text.extend(system.map(|system| system.normalised(&scenario.source)));
         let runs = blake3::hash(text.as_bytes()).to_hex()[..16].into();
         Self { runs, terms: terms(scenario) }
     }
@@ -67,69 +66,6 @@ fn bare(scenario: &Scenario, variant: &Expectation) -> Scenario {
         bare.design = "".into();
     }
     bare
-}
-
-/// A system as it was read, without its texts, its place, and what only judges a run.
-fn described(system: &System) -> String {
-    let mut bare = System {
-        name: "".into(),
-        title: String::new(),
-        package: None,
-        expect: None,
-        path: "".into(),
-        here: None,
-        compose_names: None,
-        promises: None,
-        settles_within_ns: None,
-        forbidden: Vec::new(),
-        accepted_untested: Vec::new(),
-        left_out: Vec::new(),
-        secrets: Secrets::default(),
-        helpers: &[],
-        ..system.clone()
-    };
-    // Its images are what the gate tests.
-    for container in bare.containers_mut() {
-        container.image = None;
-        if let ImageSource::Pulled { name, fallback, .. } = container.source.clone() {
-            container.source = fallback.map_or(ImageSource::Named(name), ImageSource::Built);
-        }
-    }
-    for kind in bare.kinds.iter_mut().chain(&mut bare.jobs) {
-        kind.exits = Default::default();
-        kind.start.lifecycle.take_if(|lifecycle| *lifecycle == Default::default());
-    }
-    // The digests of released baselines lack these fields.
-    let start = format!(", start: {:?}", Start::default());
-    let search = format!(", search: {:?}", SearchLimits::default());
-    let unused = [
-        ", tolerates: []",
-        ", jobs: []",
-        ", tests: None",
-        ", join: None",
-        ", leave: None",
-        ", provider: None",
-        ", has_tls: false",
-        ", idempotency_key: None",
-        ", date: None",
-        ", processors: None",
-        ", compose_names: None",
-        ", container: None",
-        ", own: {}",
-        ", largest_value: None",
-        ", watch: None",
-        ", exits: Reported",
-        ", next_page: None",
-        ", settles_within_ns: None",
-        ", forbidden: []",
-        ", accepted_untested: []",
-        ", left_out: []",
-        &start,
-        &search,
-        ", lifecycle: None",
-    ];
-    let text = format!("{bare:?}").replace("\\r\\n", "\\n");
-    unused.iter().fold(text, |text, field| text.replace(field, ""))
 }
 
 fn terms(scenario: &Scenario) -> BTreeMap<String, String> {
