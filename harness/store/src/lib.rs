@@ -1,19 +1,27 @@
-//! Writes `result.json` and `picture.json`, and reads them as any release wrote them.
-//!
-//! The documented keys of these files never change, so they store newer data as sentences and as custom facts. Only this
-//! crate writes those forms, and only it reads them.
+//! The formats that Wrack stores. This crate checks their versions, and converts the forms of earlier releases when it
+//! reads them. It prints nothing, and the command line decides which files may be replaced.
 //!
 //! | module | contains |
 //! |---|---|
-//! | [`stored`] | both files: the documented keys, and the typed data beside them |
+//! | [`stored`] | its `result.json` and `picture.json`: the documented keys, and the typed data beside them |
 //! | `result`, `picture` | the documented keys of each file |
 //! | `facts` | events, and the data of a whole run, as custom facts |
-//! | [`faults`] | the stored descriptions of faults |
-//! | `notes` | notes that earlier releases stored as sentences |
-//! | `objectives` | SLO charts that earlier releases stored as series |
+//! | `notes`, `objectives`, [`doubts`] | notes, SLO charts and doubts as earlier releases stored them |
+//! | [`baseline`] | the baseline of the gate |
+//!
+//! Some formats are needed further down, so other crates own them:
+//!
+//! | format | owner | reason |
+//! |---|---|---|
+//! | histories | `wrack_history::codec` | `wrack-check` and the importers read them |
+//! | the descriptions of faults in a history | `wrack_plain_text::fault::stored` | the runner adds them |
+//! | regressions | `Scenario::migrate_from` | they are scenario files, which tests read without this crate |
+//! | certificates | `wrack_runner::recorded::certificate` | they have had only one form, and the verifier refuses any other |
+//! | sessions of `wrack play` | that command | they contain the records of `wrack-play`, a higher layer |
 
+pub mod baseline;
+pub mod doubts;
 mod facts;
-pub mod faults;
 mod notes;
 mod objectives;
 mod picture;

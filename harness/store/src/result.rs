@@ -26,7 +26,7 @@ use wrack_history::{
     Verdict,
 };
 
-use crate::{facts, faults};
+use crate::facts;
 
 /// A run as the documented keys describe it. Its `facts` also contain its events.
 #[derive(Serialize, Deserialize)]
@@ -200,7 +200,7 @@ fn read_faults<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<ResolvedFault>,
 }
 
 fn write_detail<S: Serializer>(detail: &FaultDetail, to: S) -> Result<S::Ok, S::Error> {
-    faults::words(detail).serialize(to)
+    wrack_plain_text::fault::stored::words(detail).serialize(to)
 }
 
 fn read_detail<'de, D: Deserializer<'de>>(from: D) -> Result<FaultDetail, D::Error> {

@@ -4,6 +4,7 @@ mod action;
 mod condition;
 mod effects;
 pub mod outcome;
+pub mod stored;
 mod wording;
 
 use wrack_history::FaultKind;

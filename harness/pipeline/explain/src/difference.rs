@@ -84,7 +84,7 @@ fn fault_words(fault: &ResolvedFault) -> String {
     let (from, to) = (time(fault.injected_ns), time(fault.healed_ns));
     let ResolvedFault { kind, effect, unit, .. } = fault;
     // A result of an earlier release has only these words.
-    let detail = wrack_store::faults::words(&fault.detail);
+    let detail = wrack_plain_text::fault::stored::words(&fault.detail);
     format!("{kind} ({detail}) from {from} to {to}, {effect} {unit}")
 }
 

@@ -160,7 +160,7 @@ fn add_details(recording: &mut Recording, faults: &[ResolvedFault]) {
     // A sum does not depend on the order of the faults in the scenario.
     let details = injected.map(|fault| Digest::of(&fault)).fold(0, u64::wrapping_add);
     recording.trace_hash = Digest::of(&(recording.trace_hash, details));
-    wrack_store::faults::add_words(&mut recording.history, faults);
+    wrack_plain_text::fault::stored::add_words(&mut recording.history, faults);
 }
 
 const LAG_METRICS: [MetricId; 4] = [

@@ -15,7 +15,7 @@ mod observed;
 mod observer;
 mod problem;
 
-pub use baseline::{Baseline, BaselineError, BaselineGroup};
+pub use baseline::{Baseline, BaselineGroup};
 pub use checks::Checks;
 pub use context::Context;
 pub use decide::{Known, decide};

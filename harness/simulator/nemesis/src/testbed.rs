@@ -287,7 +287,7 @@ impl Testbed {
 impl Outcome {
     /// The words that a history has for the fault with this index.
     pub fn words(&self, fault: usize) -> SmolStr {
-        wrack_store::faults::words(&self.faults[fault].detail)
+        wrack_plain_text::fault::stored::words(&self.faults[fault].detail)
     }
 
     /// Adds true times, which nodes do not know, from the recorded facts.

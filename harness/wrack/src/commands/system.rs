@@ -149,7 +149,11 @@ pub fn stored(designs: &Catalogue, result: &Run) -> Result<Run, Failure> {
     let designs = with_systems(designs, [&scenario]);
     let case =
         Case { scenario: &scenario, design: designs.of(&scenario), variant: &scenario.variants[0] };
-    if_built!(wrack_cluster::launcher::system::judge_again(case, result))
+    if_built!(wrack_cluster::launcher::system::judge_again(
+        case,
+        result,
+        wrack_store::doubts::recorded(case, result)
+    ))
 }
 
 /// A scenario, or that of a result, and the designs to repeat its run: with its system, if that took the place of a design.

@@ -27,7 +27,7 @@ fn measure(scenario: &str) -> Runs {
     )
     .exits(0);
     let baseline =
-        Baseline::read(&std::fs::read_to_string(folder.path().join("b.json")).unwrap()).unwrap();
+        wrack_store::baseline::read(&std::fs::read_to_string(folder.path().join("b.json")).unwrap()).unwrap();
     let group = baseline.groups.iter().find(|group| group.variant == "reference").unwrap();
     let of_seed = |seed: usize| {
         let figure = |(name, all): (&String, &Measured)| {

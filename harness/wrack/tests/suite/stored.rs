@@ -6,8 +6,7 @@ use std::process::Command;
 
 use serde_json::Value;
 use tempfile::TempDir;
-use wrack_runs::gate::Baseline;
-use wrack_store::stored;
+use wrack_store::{baseline, stored};
 
 use crate::play::server::Server;
 use crate::program::{Ran, inside, read_json, root, run_in};
@@ -230,7 +229,7 @@ const BASELINES: [(&str, &str, &str); 7] = [
 fn baselines_are_read_without_losing_a_value() {
     for (name, ..) in BASELINES {
         let text = Release::unpack(name).text("base.json");
-        let lost = losses(name, &text, &Baseline::read(&text).unwrap().write());
+        let lost = losses(name, &text, &baseline::write(&baseline::read(&text).unwrap()));
         assert!(lost.is_empty(), "{lost:#?}");
     }
 }

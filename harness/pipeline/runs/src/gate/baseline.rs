@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use wrack_history::gate::Measured;
-use wrack_history::metric;
 
 use crate::gate::checks::Checks;
 use crate::gate::decide::Known;
@@ -12,21 +11,17 @@ use crate::gate::meaning::Meaning;
 use crate::gate::observed::Observed;
 use crate::gate::problem::Problem;
 
-const FORMAT: u32 = 1;
-/// The revision of the engine with which the definition of a metric last changed.
-const DEFINITIONS: u32 = 27;
-
 /// Findings and metrics of all groups at the time of writing. A group is a scenario with one variant.
 ///
-/// Shape: one JSON document, indented by two spaces, with keys in a fixed order and a line feed at the end.
-/// Reading and writing it again gives the same bytes.
+/// `wrack-store` reads and writes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Baseline {
-    format: u32,
+    /// The version of the format.
+    pub format: u32,
     /// The revision of the definitions of its metrics; 0 in files of releases that did not write it.
     #[serde(default)]
-    pub(crate) definitions: u32,
+    pub definitions: u32,
     /// The version of Wrack that wrote it; empty in files of releases that did not write it.
     #[serde(default)]
     pub(crate) wrack_version: String,
@@ -75,40 +70,12 @@ pub struct BaselineGroup {
     pub traces: String,
 }
 
-/// Why a text is not a valid baseline.
-#[derive(Debug, thiserror::Error)]
-pub enum BaselineError {
-    /// The text is not JSON, or has wrong fields.
-    #[error("{line}:{column}: not a baseline: {message}")]
-    Json {
-        /// The line, from 1.
-        line: usize,
-        /// The column, from 1.
-        column: usize,
-        /// The message of the JSON parser.
-        message: String,
-    },
-    /// The file has another version.
-    #[error("1:1: format {0} is not known: this version reads {FORMAT}")]
-    Format(u64),
-    /// The metrics have definitions that this version does not know.
-    #[error(
-        "1:1: a newer version of Wrack wrote this baseline: use that version, or write it again"
-    )]
-    Newer,
-    /// A group is listed twice, or counts do not match its seeds.
-    #[error("1:1: {0}")]
-    Group(String),
-}
-
-impl From<serde_json::Error> for BaselineError {
-    fn from(error: serde_json::Error) -> Self {
-        let (line, column) = (error.line(), error.column());
-        Self::Json { line, column, message: error.to_string() }
-    }
-}
-
 impl Baseline {
+    /// The version of the format that Wrack writes.
+    pub const FORMAT: u32 = 1;
+    /// The revision of the engine with which the definition of a metric last changed.
+    pub const DEFINITIONS: u32 = 27;
+
     /// Creates a baseline from results. Findings of the known baseline that were not seen now are kept if they are
     /// `rare`, because they may be absent by chance.
     pub(crate) fn new(
@@ -151,50 +118,13 @@ impl Baseline {
             .collect();
         groups.sort_by(|a, b| (&a.scenario, &a.variant).cmp(&(&b.scenario, &b.variant)));
         Self {
-            format: FORMAT,
-            definitions: DEFINITIONS,
+            format: Self::FORMAT,
+            definitions: Self::DEFINITIONS,
             wrack_version: env!("CARGO_PKG_VERSION").into(),
             revision: known.revision,
             seeds: known.seeds,
             groups,
         }
-    }
-
-    /// Reads a baseline.
-    ///
-    /// Errors: the text has another version, or is not a valid baseline.
-    pub fn read(text: &str) -> Result<Self, BaselineError> {
-        // The version is checked first, because other versions may have other fields.
-        let any: serde_json::Value = serde_json::from_str(text)?;
-        if let Some(format) = any["format"].as_u64().filter(|format| *format != u64::from(FORMAT)) {
-            return Err(BaselineError::Format(format));
-        }
-        let mut baseline: Self = serde_json::from_str(text)?;
-        if baseline.definitions > DEFINITIONS {
-            return Err(BaselineError::Newer);
-        }
-        baseline.groups.iter_mut().for_each(BaselineGroup::name_metrics);
-        for (index, group) in baseline.groups.iter().enumerate() {
-            let BaselineGroup { scenario, variant, seeds, .. } = group;
-            let same = |one: &&BaselineGroup| {
-                one.scenario == group.scenario && one.variant == group.variant
-            };
-            if baseline.groups[..index].iter().find(same).is_some() {
-                return Err(BaselineError::Group(format!("{scenario} {variant} is listed twice")));
-            }
-            if group.findings.values().any(|count| count > seeds || *count == 0) {
-                let message = format!(
-                    "{scenario} {variant} has a finding with an impossible number of seeds"
-                );
-                return Err(BaselineError::Group(message));
-            }
-        }
-        Ok(baseline)
-    }
-
-    /// The baseline as JSON.
-    pub fn write(&self) -> String {
-        serde_json::to_string_pretty(self).expect("a baseline is plain data") + "\n"
     }
 
     /// The group of this scenario and variant.
@@ -204,7 +134,7 @@ impl Baseline {
 
     /// Whether it has the runs of this engine revision, and today's definitions of the metrics.
     pub(crate) fn is_current(&self, revision: u32) -> bool {
-        self.revision == revision && self.definitions == DEFINITIONS
+        self.revision == revision && self.definitions == Self::DEFINITIONS
     }
 }
 
@@ -213,14 +143,6 @@ impl BaselineGroup {
     pub(crate) fn has_runs_of(&self, now: &Observed) -> bool {
         self.scenario_hash == now.scenario_hash
             || self.meaning.as_ref().is_some_and(|meaning| meaning.runs == now.meaning.runs)
-    }
-
-    /// Replaces codes of metrics, which earlier releases wrote, by names.
-    fn name_metrics(&mut self) {
-        let metrics = std::mem::take(&mut self.metrics).into_iter();
-        self.metrics = metrics.map(|(name, measured)| (metric::by_name(&name), measured)).collect();
-        let findings = std::mem::take(&mut self.findings).into_iter();
-        self.findings = findings.map(|(name, count)| (metric::finding(&name), count)).collect();
     }
 }
 
@@ -262,24 +184,11 @@ mod tests {
     }
 
     #[test]
-    fn reading_and_writing_keeps_the_bytes() {
-        let groups = [observed("reference"), observed("another")];
-        let text = baseline(&groups).write();
-        let read = Baseline::read(&text).unwrap();
-        assert_eq!(read.write(), text);
-        assert!(text.ends_with("}\n"));
-        let names: Vec<_> = read.groups.iter().map(|group| group.variant.as_str()).collect();
+    fn groups_are_sorted_and_count_the_seeds_of_each_finding() {
+        let groups = baseline(&[observed("reference"), observed("another")]).groups;
+        let names: Vec<_> = groups.iter().map(|group| group.variant.as_str()).collect();
         assert_eq!(names, ["another", "reference"]);
-        assert_eq!(read.groups[0].findings["LIN"], 2);
-    }
-
-    #[test]
-    fn a_baseline_of_an_earlier_release_names_metrics_by_code() {
-        let text = baseline(&[observed("reference")]).write();
-        let old = text.replace("latency-p99", "M2 p99").replace("\"LIN\"", "\"slo M5\"");
-        let group = &Baseline::read(&old).unwrap().groups[0];
-        assert!(group.metrics.contains_key("staleness p99"));
-        assert_eq!(group.findings["slo duplicate-effects"], 2);
+        assert_eq!(groups[0].findings["LIN"], 2);
     }
 
     #[test]
@@ -294,23 +203,5 @@ mod tests {
             );
             assert_eq!(next.groups[0].findings.contains_key("LIN"), rare);
         }
-    }
-
-    #[test]
-    fn other_versions_and_invalid_files_are_rejected() {
-        let check = |text: &str, contains: &str| {
-            let error = Baseline::read(text).unwrap_err().to_string();
-            assert!(error.contains(contains), "{error}");
-        };
-        let text = baseline(&[observed("reference")]).write();
-        check(&text.replace("\"format\": 1", "\"format\": 2"), "format 2 is not known");
-        check("{\"format\": 2, \"what\": true}", "format 2 is not known");
-        check(&text.replace("\"seeds\": 20", "\"seeds\": 1"), "impossible number of seeds");
-        check(&text.replace("metrics", "metric"), "unknown field `metric`");
-        check(&text.replace("\"definitions\": ", "\"definitions\": 9"), "a newer version");
-        check("{", "1:1: not a baseline");
-        check("[]", "not a baseline");
-        let twice = baseline(&[observed("reference"), observed("reference")]);
-        check(&twice.write(), "is listed twice");
     }
 }

@@ -13,7 +13,7 @@ use crate::output::{self, Kind, read_text};
 
 pub fn read(path: &Path) -> Result<Baseline, Failure> {
     let text = read_text(path)?;
-    Baseline::read(&text).map_err(|error| Failure::input(format!("{}:{error}", path.display())))
+    wrack_store::baseline::read(&text).map_err(|error| Failure::input(format!("{}:{error}", path.display())))
 }
 
 /// Writes the baseline, unless that would hide the reason why the gate has not passed. It was compared with the file `compared`.
@@ -40,7 +40,7 @@ pub fn write(
         errln!("{shown} was not written: to accept the regression, write it without --baseline");
         return Ok(());
     }
-    output::write(path, Kind::Baseline, baseline.write())?;
+    output::write(path, Kind::Baseline, wrack_store::baseline::write(baseline))?;
     errln!("wrote the baseline {shown}");
     Ok(())
 }

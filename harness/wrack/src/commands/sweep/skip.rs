@@ -63,7 +63,7 @@ impl Source {
             return Ok(Self::Guarantee((*code).into()));
         }
         if argument.is_file() {
-            return Baseline::read(&read_text(argument)?).map(Self::Baseline).map_err(|error| {
+            return wrack_store::baseline::read(&read_text(argument)?).map(Self::Baseline).map_err(|error| {
                 Failure::input(format!("{word}:{error}; give --skip a file from `gate --write-baseline`, or a sweep's folder"))
             });
         }

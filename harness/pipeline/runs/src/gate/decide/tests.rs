@@ -458,8 +458,8 @@ fn an_allowed_loss_does_not_hide_a_duplicate() {
 
 #[test]
 fn a_duplicate_that_was_allowed_under_its_earlier_name_stays_allowed() {
-    let text = baseline(&[bad(&[3])]).write().replace("\"separates_too_many\": true,", "");
-    let earlier = Baseline::read(&text).unwrap();
+    let mut earlier = baseline(&[bad(&[3])]);
+    earlier.groups[0].separates_too_many = false;
     let rewritten = baseline(&[with_excess(good())]);
     for (before, group) in [(&earlier, good()), (&earlier, bad(&[3])), (&rewritten, good())] {
         let group = with_excess(group);

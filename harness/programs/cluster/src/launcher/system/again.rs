@@ -2,25 +2,22 @@
 
 use wrack_history::{Judgement, Run, Trace, Verdict};
 use wrack_runner::judge::{JudgedRecord, judge, promises};
-use wrack_runner::result::{describe, undecided_lines};
+use wrack_runner::result::describe;
 use wrack_runner::watch::Watch;
-use wrack_runner::{Case, Record, RunRequest, swarm, vacuity};
-use wrack_scenario::Scenario;
+use wrack_runner::{Case, Record, RunRequest, swarm};
 use wrack_sim::driver::Doubt;
 use wrack_sim::{Observer, Recording};
 
 /// Judges the history and the facts of a stored result, as if the system had just been run.
 ///
 /// Faults, and what was observed about the machine, are taken from the result. A guarantee that
-/// the run gave no chance to examine stays unknown.
-pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
+/// the run gave no chance to examine stays unknown. `doubts` are those that arose during the run.
+pub fn judge_again(case: Case<'_>, stored: &Run, doubts: Vec<String>) -> Run {
     let scenario = &swarm::draw(case.scenario, case.design, stored.seed);
     let request = RunRequest::new(Case { scenario, ..case }, stored.seed);
     let mut watch = Watch::new(&request);
     watch.facts(&stored.facts);
     let (watched, samples) = watch.finish(&stored.nodes, &stored.history);
-    let doubts =
-        stored.recorded_doubts.clone().unwrap_or_else(|| doubts_of_old_result(scenario, stored));
     let record = Record {
         recording: Recording {
             history: stored.history.clone(),
@@ -65,12 +62,4 @@ pub fn judge_again(case: Case<'_>, stored: &Run) -> Run {
     super::withhold_convergence(&request, &mut judged);
     crate::launcher::judge::annotate_anomalies(&request, &mut judged);
     describe(&request, judged)
-}
-
-/// Earlier releases stored all doubts in one list. A doubt that the history does not reproduce counts as recorded, so
-/// the verdict errs towards unknown.
-fn doubts_of_old_result(scenario: &Scenario, stored: &Run) -> Vec<String> {
-    let mut derived = vacuity::doubts(scenario, &stored.history, &stored.faults, &stored.sometimes);
-    derived.extend(undecided_lines(&stored.judgements));
-    stored.doubts.iter().filter(|doubt| !derived.contains(doubt)).cloned().collect()
 }

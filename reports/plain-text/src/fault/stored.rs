@@ -11,7 +11,8 @@ use wrack_history::fault_detail::{
 };
 use wrack_history::setting::percent;
 use wrack_history::{History, SmolStr, duration};
-use wrack_plain_text::fault::Wording::Exact;
+
+use super::Wording::Exact;
 
 /// Gives each event of the nemesis the words of its fault.
 pub fn add_words(history: &mut History, faults: &[ResolvedFault]) {
