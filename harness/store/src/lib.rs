@@ -3,10 +3,13 @@
 //!
 //! | module | contains |
 //! |---|---|
+//! | [`results`] | the folder of one run |
 //! | [`stored`] | its `result.json` and `picture.json`: the documented keys, and the typed data beside them |
 //! | `result`, `picture` | the documented keys of each file |
 //! | `facts` | events, and the data of a whole run, as custom facts |
 //! | `notes`, `objectives`, [`doubts`] | notes, SLO charts and doubts as earlier releases stored them |
+//! | [`summary`] | the `summary.json` of `wrack run` |
+//! | [`sweep`] | the plan and the records of a sweep, and the union of its shards |
 //! | [`baseline`] | the baseline of the gate |
 //!
 //! Some formats are needed further down, so other crates own them:
@@ -22,11 +25,17 @@
 pub mod baseline;
 pub mod doubts;
 mod facts;
+mod file;
 mod notes;
 mod objectives;
 mod picture;
 mod result;
+pub mod results;
 pub mod stored;
+pub mod summary;
+pub mod sweep;
 
 #[cfg(test)]
 mod tests;
+
+pub use file::Error;

@@ -13,7 +13,7 @@ use wrack_runner::Refusal;
 use wrack_runs::group::{GroupSummary, ObjectiveSummary};
 use wrack_sim::wait_for_stuck;
 
-use crate::output::show_diagnostic;
+use crate::output::{show_diagnostic, unreadable};
 use crate::results::not_listed;
 
 /// How a process ends.
@@ -135,6 +135,18 @@ impl From<Refusal> for Failure {
         let is_of_input = matches!(refusal, Refusal::Unfit(_) | Refusal::Misnamed(_));
         let exit = if is_of_input { Exit::BadInput } else { Exit::Unknown };
         Self { exit, message: refusal.to_string(), refusal: Some(refusal) }
+    }
+}
+
+impl From<wrack_store::Error> for Failure {
+    fn from(error: wrack_store::Error) -> Self {
+        use wrack_store::Error;
+        match error {
+            Error::Text(path, error) => unreadable(&path, &error),
+            Error::File(path, reason) => Self::file(path.display(), reason),
+            Error::Invalid(message) => Self::input(message),
+            Error::Nondeterministic(message) => Self::new(Exit::NotAsExpected, message),
+        }
     }
 }
 

@@ -8,10 +8,10 @@ use std::io::{Error, ErrorKind, Read, Result};
 use std::path::{Component, Path, PathBuf};
 
 use wrack_history::{Catalogue, ScenarioKind, shell, text};
+use wrack_scenario::folder::{self, has_scenarios};
 use wrack_scenario::{Diagnostics, Given, SEARCH, Scenario, nearest, search};
 
 mod aliases;
-pub mod folder;
 
 // The built-in files.
 include!(concat!(env!("OUT_DIR"), "/built-in.rs"));
@@ -309,16 +309,4 @@ pub fn is_name(word: &Path) -> bool {
     parts.peek().is_some()
         && parts.all(|part| matches!(part, Component::Normal(_)))
         && !ends_in_toml
-}
-
-/// Whether this is a TOML file, or a folder that directly contains one. `Cargo.toml` does not count.
-fn has_scenarios(place: &Path) -> bool {
-    let is_one = |path: &Path| {
-        path.extension().is_some_and(|extension| extension == "toml")
-            && !path.ends_with("Cargo.toml")
-    };
-    match std::fs::read_dir(place) {
-        Ok(entries) => entries.flatten().any(|entry| is_one(&entry.path())),
-        Err(_) => is_one(place),
-    }
 }

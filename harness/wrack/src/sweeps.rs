@@ -1,42 +1,34 @@
-//! Sweeps on disk: `sweep.json` contains the plan, `runs.jsonl` one line per run, and `summary.json` and `figures.csv` the
-//! results. The first run of each finding is stored in full.
+//! Writes the files of a sweep, and prints its result. `wrack_store::sweep` describes and reads them.
 
-mod changes;
 mod coverage;
 mod earlier;
-pub mod findings;
-mod plan;
-mod provenance;
-mod shards;
 mod summary;
-pub mod system;
-mod union;
 mod view;
 
 use std::fs::{File, OpenOptions};
-use std::io::{BufRead, BufReader, BufWriter, Seek, Write};
+use std::io::{BufWriter, Seek, Write};
 use std::path::{Path, PathBuf};
 
+#[cfg(feature = "systems")]
+use wrack_cluster::launcher::supervised::take_inputs;
 use wrack_history::shell;
-
 use wrack_runs::tally::{RunRecord, Tally};
+use wrack_store::sweep::provenance::Recorder;
+use wrack_store::sweep::{PLAN, Plan, Progress, RUNS, SeedOrder, read_plan, records};
 
 use crate::exit::Failure;
-use crate::output::{self, Kind, read_text};
+use crate::output::{self, Kind};
 use crate::results;
 pub use coverage::keep_listings;
 pub use earlier::replace;
-use plan::{FORMAT, Progress};
-pub use plan::{Plan, SeedOrder};
-use provenance::Recorder;
-pub use provenance::{verify_current, warn_if_outdated};
 pub use summary::{finish, write_report};
-pub use union::Union;
 pub use view::View;
 
-/// The file name of the plan.
-pub const PLAN: &str = "sweep.json";
-const RUNS: &str = "runs.jsonl";
+/// A build without support for real programs supervises none.
+#[cfg(not(feature = "systems"))]
+fn take_inputs(_system: &wrack_scenario::System) -> wrack_store::sweep::provenance::Inputs {
+    Default::default()
+}
 
 /// The file of completed runs. Each run is appended when it ends.
 pub struct Log {
@@ -64,7 +56,7 @@ impl Log {
                     shell::program()
                 )));
             }
-            plan = earlier::continued(&plan, &read_plan(folder)?).map_err(|reason| {
+            plan = plan.continuing(&read_plan(folder)?).map_err(|reason| {
                 Failure::usage(format!(
                     "cannot resume the sweep in {shown}: {reason}; add --replace to start over, or choose another --out"
                 ))
@@ -98,7 +90,7 @@ impl Log {
         orders: &mut [SeedOrder],
     ) -> Result<(), Failure> {
         let path = self.folder.join(RUNS);
-        let complete = read_records(&path, plan, |record, _| {
+        let complete = records::read(&path, plan, |record, _| {
             let group = record.group as usize;
             if orders[group].restore(&record) {
                 tallies[group].add(&record);
@@ -119,7 +111,7 @@ impl Log {
     /// Errors: one of these files has changed since an earlier run.
     pub fn add(&mut self, record: &RunRecord) -> Result<(), Failure> {
         if let Some(provenance) = &mut self.plan.provenance {
-            let has_new_files = self.recorder.record(provenance).map_err(|changed| {
+            let has_new_files = self.recorder.record(provenance, take_inputs).map_err(|changed| {
                 Failure::input(format!(
                     "{changed} changed while the sweep was running: start it again with --replace"
                 ))
@@ -129,7 +121,7 @@ impl Log {
             }
         }
         self.runs += 1;
-        self.failing(|to| writeln!(to, "{}", record.to_json()))
+        self.failing(|to| writeln!(to, "{}", records::line(record)))
     }
 
     /// Records in the plan that the sweep has reached its end.
@@ -150,81 +142,6 @@ impl Log {
         write: impl FnOnce(&mut BufWriter<File>) -> std::io::Result<()>,
     ) -> Result<(), Failure> {
         write(&mut self.to).map_err(|error| Failure::file(self.folder.join(RUNS).display(), error))
-    }
-}
-
-/// A sweep as its folder has it.
-pub struct Stored {
-    folder: PathBuf,
-    plan: Plan,
-    pub tallies: Vec<Tally>,
-}
-
-impl Stored {
-    pub fn read(folder: &Path) -> Result<Self, Failure> {
-        let mut plan = read_plan(folder)?;
-        let mut tallies = plan.tallies();
-        let read = read_records(&folder.join(RUNS), &plan, |record, _| {
-            tallies[record.group as usize].add(&record);
-            Ok(())
-        })?;
-        plan.verify_finished(folder, read.runs);
-        plan.absent(&mut tallies);
-        Ok(Self { folder: folder.to_owned(), plan, tallies })
-    }
-}
-
-pub fn read_plan(folder: &Path) -> Result<Plan, Failure> {
-    let path = folder.join(PLAN);
-    let text = read_text(&path)?;
-    let plan: Plan = serde_json::from_str(&text).map_err(|error| {
-        let place = format!("{}:{}:{}", path.display(), error.line(), error.column());
-        Failure::input(format!("{place}: this version of Wrack cannot read the sweep: {error}"))
-    })?;
-    match plan.format {
-        FORMAT if plan.grid.iter().all(|grid| grid.has_points(plan.groups.len())) => Ok(plan),
-        FORMAT => {
-            Err(Failure::input(format!("{}: the grid does not fit the groups", path.display())))
-        }
-        other => Err(Failure::input(format!(
-            "{}: format {other} is unknown: this version reads format {FORMAT}",
-            path.display()
-        ))),
-    }
-}
-
-/// The complete lines of `runs.jsonl`.
-struct CompleteLines {
-    runs: u64,
-    bytes: u64,
-}
-
-/// Reads all complete lines.
-fn read_records(
-    path: &Path,
-    plan: &Plan,
-    mut take: impl FnMut(RunRecord, &str) -> Result<(), Failure>,
-) -> Result<CompleteLines, Failure> {
-    let failed = |error: std::io::Error| Failure::file(path.display(), error);
-    let mut lines = BufReader::new(File::open(path).map_err(failed)?);
-    let (mut line, mut number, mut complete) = (String::new(), 0, 0);
-    loop {
-        line.clear();
-        lines.read_line(&mut line).map_err(failed)?;
-        if !line.ends_with('\n') {
-            return Ok(CompleteLines { runs: number, bytes: complete });
-        }
-        number += 1;
-        complete += line.len() as u64;
-        let bad = |column: usize, what: String| {
-            Failure::input(format!("{}:{number}:{column}: {what}", path.display()))
-        };
-        let record =
-            RunRecord::from_json(&line).map_err(|error| bad(error.column(), error.to_string()))?;
-        if record.group as usize >= plan.groups.len() {
-            return Err(bad(1, format!("the plan has no group {}", record.group)));
-        }
-        take(record, &line)?;
     }
 }
 

@@ -25,6 +25,7 @@ mod dotenv;
 mod fault_support;
 mod fields;
 mod findings;
+pub mod folder;
 mod form;
 mod imports;
 mod interpolation;

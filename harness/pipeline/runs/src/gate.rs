@@ -10,10 +10,12 @@ mod context;
 mod decide;
 mod figures;
 mod meaning;
+pub mod names;
 mod noise;
 mod observed;
 mod observer;
 mod problem;
+pub mod sources;
 
 pub use baseline::{Baseline, BaselineGroup};
 pub use checks::Checks;

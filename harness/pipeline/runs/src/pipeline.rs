@@ -8,6 +8,7 @@ mod executed;
 mod planned_group;
 mod queue;
 mod shared_case;
+mod sizing;
 
 use std::borrow::Cow;
 use std::convert::identity;
@@ -23,6 +24,7 @@ pub use executed::{Executed, NOT_REPEATED};
 pub use planned_group::PlannedGroup;
 pub use queue::{Interruption, Queue, Task};
 pub use shared_case::SharedCase;
+pub use sizing::Sizing;
 
 /// The runs of one scenario and variant.
 #[derive(Clone)]

@@ -7,6 +7,7 @@ use std::sync::Mutex;
 use wrack_history::{Catalogue as Names, shell};
 use wrack_runner::Catalogue;
 use wrack_runs::search::regression;
+use wrack_scenario::folder::{self, Listing, Skipped};
 use wrack_scenario::{
     ALTERNATIVE, Given, ImportKind, Override, Scenario, bring_in_files, bring_in_openslo,
     bring_in_system, design_of, is_other_file, is_playlist, read_openslo, resembles_scenario,
@@ -17,7 +18,6 @@ use super::system::{compose, is_repeated};
 use crate::cli::SchemaKind;
 use crate::exit::{Exit, Failure};
 use crate::output::{print, read_text, unreadable};
-use crate::source::folder::{self, Listing, Skipped};
 use crate::source::{self, Source};
 
 /// Reads the scenarios with these paths and names.

@@ -1,10 +1,8 @@
 //! `wrack gate`: runs scenarios, and compares the results with a policy and a baseline.
 
 mod baseline;
-pub(super) mod names;
 mod parts;
 mod search;
-mod sources;
 mod start;
 mod stored;
 
@@ -25,6 +23,7 @@ use wrack_runs::gate::{
 };
 use wrack_runs::pipeline::{Executed, Plan, PlannedGroup};
 use wrack_scenario::{Date, Policy, read_policy};
+use wrack_runs::gate::{names, sources};
 
 use super::work::{self, SharedCase, Terms, Work};
 use super::{determinism, files, limit_jobs, require_deterministic, run, with_engine};

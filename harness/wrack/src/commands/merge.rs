@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use wrack_runs::tally;
+use wrack_store::sweep::{PLAN, Union, findings, provenance};
 
 use crate::cli::Format;
 use crate::exit::{Exit, Failure};
 use crate::output::lock_folder;
-use crate::sweeps::{self, Log, Union, View};
+use crate::sweeps::{self, Log, View};
 
 /// Merges the sweeps in these folders into one.
 pub fn merge(
@@ -18,7 +19,7 @@ pub fn merge(
     is_verbose: bool,
 ) -> Result<Exit, Failure> {
     let missing: Vec<_> =
-        folders.iter().filter(|folder| !folder.join(sweeps::PLAN).is_file()).collect();
+        folders.iter().filter(|folder| !folder.join(PLAN).is_file()).collect();
     if !missing.is_empty() {
         let names: Vec<_> = missing.iter().map(|folder| folder.display().to_string()).collect();
         let message = format!("no sweep in {}: nothing was merged", names.join(", "));
@@ -30,7 +31,9 @@ pub fn merge(
         let message = "the sweeps contain no runs: nothing was merged".to_owned();
         return Err(Failure::new(Exit::Unknown, message));
     }
-    sweeps::warn_if_outdated(plan, &folders[0]);
+    if let Some(changed) = provenance::outdated(plan, &folders[0]) {
+        errln!("warning: these results are out of date: {changed} changed after the sweep ran");
+    }
     let mut tallies = plan.tallies();
     lock_folder(out)?;
     let mut log = Log::open(out, plan, false)?;
@@ -39,8 +42,8 @@ pub fn merge(
         let record = &record?;
         log.add(record)?;
         let tally = &tallies[record.group as usize];
-        if sweeps::findings::is_first_miss(tally, record) {
-            first_misses.push(sweeps::findings::result_of(&tally.group().into(), &record.seed));
+        if findings::is_first_miss(tally, record) {
+            first_misses.push(findings::result_of(&tally.group().into(), &record.seed));
         }
         tallies[record.group as usize].add(record);
     }
@@ -48,7 +51,7 @@ pub fn merge(
     let report = tally::report(&tallies);
     let mut examples = BTreeSet::from_iter(report.signatures.into_iter().map(|one| one.example));
     for group in &report.groups {
-        let stored = |finding| sweeps::findings::stored(folders, &group.summary, finding);
+        let stored = |finding| findings::stored(folders, &group.summary, finding);
         examples.extend(group.findings.iter().filter_map(stored));
     }
     first_misses.retain(|result| folders.iter().any(|folder| folder.join(result).is_dir()));

@@ -3,12 +3,13 @@
 use std::path::Path;
 
 use wrack_reports::Stylesheet;
+use wrack_store::sweep::{PLAN, Stored};
 
 use crate::exit::{Exit, Failure};
 use crate::memory;
 use crate::output;
 use crate::results;
-use crate::sweeps::{self, Stored};
+use crate::sweeps;
 
 /// Reads a result or a sweep, and writes its report. With `baseline`, the report compares both.
 pub fn report(folder: &Path, baseline: Option<&Path>, out: Option<&Path>) -> Result<Exit, Failure> {
@@ -34,7 +35,7 @@ pub fn report(folder: &Path, baseline: Option<&Path>, out: Option<&Path>) -> Res
 }
 
 fn is_sweep(folder: &Path) -> bool {
-    folder.join(sweeps::PLAN).is_file()
+    folder.join(PLAN).is_file()
 }
 
 fn write_result(folder: &Path, baseline: Option<&Path>, path: &Path) -> Result<(), Failure> {

@@ -16,6 +16,7 @@ use wrack_runner::{Case, Catalogue, lack_of_memory};
 use wrack_runs::group::{Group, GroupSummary};
 use wrack_runs::pipeline::{Executed, Plan};
 use wrack_scenario::Scenario;
+use wrack_store::summary::{RunSummary, Summary};
 
 use super::system::Placement;
 use super::work::{self, Terms, Work, unless_interrupted};
@@ -23,7 +24,7 @@ use super::{files, with_engine};
 use crate::cli::{self, Format, Keep};
 use crate::exit::{Exit, Failure, headline, objectives, outcome, shortfalls};
 use crate::output::{self, Kind, print, show, show_diagnostic};
-use crate::results::{self, RunSummary, Summary};
+use crate::results;
 
 /// The largest number of unexpected runs that are stored for one variant of a scenario.
 const STORED_FAILURES_MAX: usize = 10;

@@ -7,7 +7,6 @@ mod findings;
 mod grid;
 mod resume;
 mod schedule;
-mod sizing;
 mod skip;
 
 use std::path::Path;
@@ -20,6 +19,8 @@ use wrack_plain_text::text::counted;
 use wrack_runner::{Case, Catalogue, engines, parallel};
 use wrack_runs::pipeline::Executed;
 use wrack_runs::tally::{GroupReport, Tally};
+use wrack_store::sweep::findings::is_first_miss;
+use wrack_store::sweep::{Options, Plan};
 
 use super::causes::with_logs_in;
 use super::system::{Placement, smoke_test_for_sweep, snapshots};
@@ -28,7 +29,7 @@ use super::{files, gate, limit_jobs, run, with_engine};
 use crate::cli::{self, Format};
 use crate::exit::{Exit, Failure};
 use crate::output::{lock_folder, print};
-use crate::sweeps::{self, Log, Plan, View};
+use crate::sweeps::{self, Log, View};
 use budget::CauseBudget;
 use examples::Examples;
 pub use examples::store;
@@ -58,7 +59,17 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     }
     let is_costly = cases.iter().any(|case| case.design.abilities.is_costly);
     let time_limit = time_limit(options, is_costly);
-    let mut plan = Plan::new(&cases, settings.grid(&cases), options, time_limit);
+    let is_limited = time_limit.or(options.cpu_limit).is_some();
+    let chosen = Options {
+        paths: &options.scenarios.paths,
+        engine: options.on.engine.name,
+        seeds: options.seeds.clone(),
+        shard: options.shard,
+        has_time_limit: is_limited,
+        stop_early: options.stop_early,
+        guided: options.guided,
+    };
+    let mut plan = Plan::new(&cases, settings.grid(&cases), chosen);
     if plan.grid.is_none() {
         plan.contexts = contexts;
     }
@@ -84,7 +95,6 @@ pub fn sweep(designs: &Catalogue, options: &cli::Sweep) -> Result<Exit, Failure>
     let plan = log.plan().clone();
     let mut store =
         Store { log, tallies: plan.tallies(), examples: Examples::new(options, budget) };
-    let is_limited = time_limit.or(options.cpu_limit).is_some();
     let mut schedule = Schedule::new(&cases, &plan, options, is_limited);
     store.log.resume(&plan, &mut store.tallies, &mut schedule.orders)?;
     work.resume(store.tallies.iter().map(Tally::seeds).sum());
@@ -333,7 +343,7 @@ impl Store<'_> {
         let has_new_anomaly = new.iter().any(|sighting| !known.skipped().has(sighting));
         // In a comparison, a missed SLO is part of the answer.
         let is_first_miss =
-            runs.tasks.plan.grid.is_none() && sweeps::findings::is_first_miss(tally, record);
+            runs.tasks.plan.grid.is_none() && is_first_miss(tally, record);
         if has_new_anomaly || !exits.is_empty() || is_first_miss {
             let may_break = |code: &str| runs.tasks.plan.may_break(group, code);
             return self.examples.add((case, example), known, may_break, runs.work);

@@ -11,7 +11,7 @@ use wrack_reports::{GateLocations, IndexDetail, Stylesheet};
 
 use super::{Kind, file, index, lock_folder, preflight, remove_page, write_page};
 use crate::exit::Failure;
-use crate::{cli, results, sweeps};
+use crate::{cli, results};
 
 type Writer = fn(&Gate, &GateLocations) -> String;
 
@@ -182,7 +182,7 @@ fn read_earlier(out: &Path) -> Option<Gate> {
 
 /// The results that an earlier gate has stored. In the folder of a sweep, they belong to the sweep.
 fn results_of(earlier: &Gate, out: &Path) -> Vec<PathBuf> {
-    if out.join(sweeps::PLAN).exists() {
+    if out.join(wrack_store::sweep::PLAN).exists() {
         return Vec::new();
     }
     let findings = earlier.cases.iter().flat_map(|case| &case.findings);

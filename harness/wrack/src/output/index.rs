@@ -9,11 +9,12 @@ use wrack_history::sort::OrderBy;
 use wrack_plain_text::text;
 use wrack_reports::{Index, IndexDetail, IndexRow, Stylesheet};
 use wrack_runs::group::GroupSummary;
+use wrack_store::summary::{RunSummary, Summary};
 
 use super::{Kind, browser, file, remove_page, write_page};
 use crate::cli;
 use crate::exit::Failure;
-use crate::results::{RunSummary, Summary, not_listed};
+use crate::results::not_listed;
 
 /// The path of the index. A folder that is published as a website may have an `index.html` of its own.
 pub(super) fn path_in(out: &Path) -> PathBuf {

@@ -8,7 +8,7 @@ use super::Kind;
 use super::file::{verify, verify_folder, verify_replaceable};
 use crate::cli::{Command, Gameday, Maelstrom};
 use crate::exit::Failure;
-use crate::{results, sweeps};
+use crate::results;
 
 /// Fails if the command could not write an output, or would overwrite a file of another kind. Changes nothing.
 pub fn verify_outputs(command: &Command) -> Result<(), Failure> {
@@ -67,7 +67,7 @@ fn folder(out: &Path, files: &[(&str, Kind)]) -> Result<(), Failure> {
 fn sweep(out: &Path) -> Result<(), Failure> {
     let stylesheet = (Stylesheet::Sweep.file_name(), Kind::Stylesheet);
     folder(out, &[SUMMARY, REPORT, stylesheet, ("figures.csv", Kind::Figures)])?;
-    if out.join(sweeps::PLAN).exists() {
+    if out.join(wrack_store::sweep::PLAN).exists() {
         return Ok(());
     }
     // Without a plan, these are not from a sweep. Their content would not tell: other tools write LCOV, too.

@@ -9,8 +9,8 @@ use wrack_plain_text::document::{Document, Line, Tone};
 use wrack_plain_text::text::{case, counted, first_few, share_rounded_up};
 use wrack_reports::Sweep;
 use wrack_runs::tally::{GroupReport, Report};
+use wrack_store::sweep::report::never;
 
-use super::summary::never;
 use crate::cli::Format;
 use crate::exit::{headline, objectives, shortfalls};
 

@@ -49,7 +49,7 @@ pub struct RunRecord {
     /// The signatures of its anomalies, each once.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub signatures: BTreeSet<Signature>,
-    /// What tells its anomalies from those of other runs. Records of earlier versions have none.
+    /// What tells its anomalies from those of other runs. Only searches record it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sightings: Vec<Sighting>,
     /// Codes of unexpected anomalies.
@@ -289,17 +289,6 @@ fn guarantees(run: &Run) -> BTreeMap<SmolStr, Verdict> {
 }
 
 impl RunRecord {
-    /// Reads a line of a sweep's file of runs.
-    ///
-    /// Errors: the line is no record.
-    pub fn from_json(line: &str) -> Result<Self, serde_json::Error> {
-        serde_json::from_str(line)
-    }
-
-    /// The line for a sweep's file of runs, without its line break.
-    pub fn to_json(&self) -> String {
-        serde_json::to_string(self).expect("a record is plain data")
-    }
     /// The part of the record that follows from the result of the run.
     pub(crate) fn new(run: &Run, scenario: &Scenario, purpose: Purpose) -> Self {
         // Sightings need a timeline of the run, and only searches use them.
@@ -355,7 +344,7 @@ impl RunRecord {
         self.doubts.first().map_or("a limit was reached", String::as_str)
     }
 
-    /// Its sightings, also if an earlier version wrote it.
+    /// Its sightings, or what its signatures say if it has recorded none.
     pub fn sightings(&self) -> Vec<Sighting> {
         match self.sightings.is_empty() {
             true => Sighting::of_signatures(&self.signatures),

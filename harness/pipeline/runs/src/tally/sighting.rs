@@ -118,7 +118,7 @@ impl Sighting {
         all
     }
 
-    /// What the record of an earlier version tells: the signatures of a run.
+    /// What the signatures of a run say about its anomalies.
     pub(super) fn of_signatures(all: &BTreeSet<Signature>) -> Vec<Self> {
         let sighting = |signature: &Signature| {
             let (code, name) = signature.kind();

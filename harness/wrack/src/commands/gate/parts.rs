@@ -5,12 +5,13 @@ use std::path::{Path, PathBuf};
 
 use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{SEARCH, Scenario, System};
+use wrack_store::sweep::PLAN;
 
 use crate::commands::system::Placement;
 use crate::commands::{added_scenarios, files};
 use crate::exit::Failure;
 use crate::source::Source;
-use crate::{cli, sweeps};
+use crate::cli;
 
 /// Where `wrack keep` writes.
 const KEPT: &str = "scenarios/regressions";
@@ -47,7 +48,7 @@ impl Parts {
     pub fn read(designs: &Catalogue, options: &cli::Gate) -> Result<Self, Failure> {
         let all = &options.scenarios.paths;
         let (sweeps, mut paths): (Vec<_>, Vec<_>) =
-            all.iter().cloned().partition(|path| path.join(sweeps::PLAN).is_file());
+            all.iter().cloned().partition(|path| path.join(PLAN).is_file());
         let name = |system: &System| Path::new(SEARCH).join(system.name.as_str());
         let runs = |system: &System| all.is_empty() || all.contains(&name(system));
         let is_searched = |system: &System| runs(system) || !sweeps.is_empty();

@@ -11,15 +11,15 @@ use wrack_runs::gate::{Context, Gap, Observed, Observer, Seen};
 use wrack_runs::pipeline::{Executed, Plan, PlannedGroup};
 use wrack_runs::tally::Unexpected;
 use wrack_scenario::Policy;
+use wrack_runs::gate::names::{self, Named};
+use wrack_store::sweep::SweptSystem;
 
-use super::names::{self, Named};
 use super::{DIFFERENT, Job, checks};
 use crate::commands::causes::with_logs_in;
 use crate::commands::sweep::store;
 use crate::commands::system::{smoke_test_for_sweep, snapshots};
 use crate::commands::work::{self, SharedCase, Terms, Work};
 use crate::exit::Failure;
-use crate::sweeps::system::SweptSystem;
 
 /// A run with its findings.
 pub struct Explained {

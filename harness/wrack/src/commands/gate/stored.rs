@@ -11,9 +11,11 @@ use wrack_runs::pipeline::{self, Executed, PlannedGroup};
 use wrack_runs::tally::{RunRecord, Unexpected};
 use wrack_scenario::SEARCH;
 use wrack_sim::TraceLevel;
+use wrack_runs::gate::names::{self, Named};
+use wrack_store::sweep::provenance::verify_current;
+use wrack_store::sweep::{Plan, SweptSystem, Union};
 
 use super::Job;
-use super::names::{self, Named};
 use super::parts::Search;
 use super::search::{Explained, add_system};
 use crate::commands::causes::with_logs_in;
@@ -21,8 +23,6 @@ use crate::commands::rerun::scenario_of;
 use crate::commands::system::{again, started};
 use crate::commands::work::{Terms, Work};
 use crate::exit::Failure;
-use crate::sweeps::system::SweptSystem;
-use crate::sweeps::{Plan, Union};
 use crate::{results, sweeps};
 
 impl Job<'_> {
@@ -47,7 +47,7 @@ impl Job<'_> {
             self.swept_seeds = Some(plan.seeds.clone());
         }
         let given_scenario = given.map(|given| &given.scenario);
-        let unverified = sweeps::verify_current(plan, &folders[0], given_scenario, designs)?;
+        let unverified = verify_current(plan, &folders[0], given_scenario, designs)?;
         self.folder.clear()?;
         errln!("not checked for a stored sweep: determinism");
         let mut observed = Vec::new();
@@ -135,7 +135,7 @@ impl Job<'_> {
     fn explain_all(
         &mut self,
         observer: &mut Observer,
-        all: impl Iterator<Item = Result<RunRecord, Failure>>,
+        all: impl Iterator<Item = Result<RunRecord, wrack_store::Error>>,
         case: Case<'_>,
     ) -> Result<(), Failure> {
         let mut failing = Vec::new();

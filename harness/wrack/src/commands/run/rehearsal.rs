@@ -8,13 +8,13 @@ use wrack_plain_text::text::counted;
 use wrack_runner::{Case, Purpose};
 use wrack_runs::pipeline::Plan;
 use wrack_scenario::System;
+use wrack_store::sweep::SweptSystem;
 
 use crate::commands::causes::with_logs_in;
 use crate::commands::system::smoke_test;
 use crate::commands::work::{self, SharedCase, TIME_LIMIT_IF_COSTLY, Terms, Work};
 use crate::exit::Failure;
 use crate::output::print;
-use crate::sweeps::system::SweptSystem;
 
 /// The third seed is the first outage, which costs more than the others. No further seed starts after the time limit.
 const SAMPLE_SEEDS: u64 = 3;

@@ -8,8 +8,8 @@ use wrack_history::setting::percent;
 use wrack_runner::Case;
 use wrack_runner::swarm::themes;
 use wrack_runs::tally::GroupReport;
+use wrack_store::sweep::SweptSystem;
 
-use crate::sweeps::system::SweptSystem;
 
 /// Names in a list are cut off after this number.
 const NAMES_MAX: usize = 8;

@@ -7,14 +7,13 @@ use std::time::Duration;
 use wrack_history::Seed;
 use wrack_plain_text::text::{counted, first_few, list};
 use wrack_runner::{Case, Purpose, swarm};
-use wrack_runs::pipeline::{self, Executed};
+use wrack_runs::pipeline::{self, Executed, Sizing};
 use wrack_runs::tally::RunRecord;
+use wrack_store::sweep::{Plan, SeedOrder};
 
-use super::sizing::Sizing;
 use crate::cli;
 use crate::commands::system::thread_cpu_time;
 use crate::commands::work::Task;
-use crate::sweeps::{Plan, SeedOrder};
 
 /// The runs of a sweep, in their order.
 pub(super) struct Schedule<'a> {
@@ -100,9 +99,9 @@ impl<'a> Schedule<'a> {
         let order = &mut self.orders[group];
         // A guide waits for the result of every seed that it has handed out.
         let is_sized = design.abilities.is_costly && !self.plan.is_guided();
-        let Some(left) = self.budget_left.filter(|_| is_sized) else { return order.next() };
+        let Some(left) = self.budget_left.filter(|_| is_sized) else { return order.next_seed() };
         let length_ns = |seed: &Seed| swarm::draw(scenario, design, seed.first).phases.faults_ns;
-        self.sizings[group].next(from_fn(|| order.next()), length_ns, left)
+        self.sizings[group].next(from_fn(|| order.next_seed()), length_ns, left)
     }
 
     fn task(&self, group: usize, seed: Seed) -> Task<Swept> {

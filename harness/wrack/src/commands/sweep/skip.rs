@@ -7,11 +7,11 @@ use wrack_history::{Catalogue, SmolStr, shell};
 use wrack_runner::Case;
 use wrack_runs::gate::{Baseline, Problem};
 use wrack_runs::tally::{KnownFinding, KnownFindings};
+use wrack_runs::gate::names;
+use wrack_store::sweep::{PLAN, Stored};
 
-use crate::commands::gate::names;
 use crate::exit::Failure;
 use crate::output::read_text;
-use crate::sweeps::{PLAN, Stored};
 
 /// The findings to skip, by the index of their case.
 pub fn read(

@@ -12,6 +12,10 @@ use super::{Difference, Differences, Provenance, sources};
 /// A file up to this size is not hashed if it contains a secret: its hash would help to guess the secret.
 const SECRET_FILE_SIZE_MAX: u64 = 256;
 
+/// The files of the latest runs, each with its modification time during the run.
+pub type Inputs = BTreeMap<PathBuf, Option<SystemTime>>;
+
+/// Adds the files that runs read to a [`Provenance`].
 #[derive(Default)]
 pub struct Recorder {
     /// The versions of files that are already hashed, each with the index of its system.
@@ -20,16 +24,18 @@ pub struct Recorder {
 
 impl Recorder {
     /// Adds the files of the runs that have ended since the last call. Returns whether any of them is new.
+    /// `take_inputs` returns the files of a supervised system.
     ///
     /// Errors: a file has changed, so these runs may have tested another program than the earlier runs.
-    pub fn record(&mut self, provenance: &mut Provenance) -> Result<bool, Differences> {
+    pub fn record(&mut self, provenance: &mut Provenance, take_inputs: fn(&System) -> Inputs) -> Result<bool, Differences> {
         let mut changed = Differences::default();
         let mut has_new = false;
         for (index, programs) in provenance.systems.iter_mut().enumerate() {
             let Programs { system, files, sources_at_start, .. } = programs;
             let Some(system) = system else { continue };
             let here = folder_of(system);
-            for (opened, version) in inputs(system, &here) {
+            let inputs = if system.is_supervised { take_inputs(system) } else { entry_points(system, &here) };
+            for (opened, version) in inputs {
                 if !self.seen.insert((index, opened.clone(), version)) {
                     continue;
                 }
@@ -56,12 +62,8 @@ impl Recorder {
     }
 }
 
-/// The files of the latest runs, each with its modification time during the run.
-fn inputs(system: &System, here: &Path) -> BTreeMap<PathBuf, Option<SystemTime>> {
-    #[cfg(feature = "systems")]
-    if system.is_supervised {
-        return wrack_cluster::launcher::supervised::take_inputs(system);
-    }
+/// The files that the commands of an unsupervised system name.
+fn entry_points(system: &System, here: &Path) -> Inputs {
     let paths = sources::entry_points(system, here).into_iter();
     paths.map(|path| (path.clone(), modified(&path))).collect()
 }

@@ -13,7 +13,7 @@ const LOOK_AHEAD: usize = 16;
 
 /// The cost of the runs of one group, and the seeds that it has put off.
 #[derive(Default)]
-pub(super) struct Sizing {
+pub struct Sizing {
     /// The lowest cost so far, in CPU seconds for each simulated second. A run that looks for races costs far more than
     /// others, so an average would put off seeds that fit.
     rate: Option<f64>,
@@ -23,6 +23,7 @@ pub(super) struct Sizing {
 }
 
 impl Sizing {
+    /// Adds the cost of a completed run.
     pub fn learn(&mut self, cpu_time: Duration, simulated_ns: u64) {
         let rate = cpu_time.as_nanos() as f64 / simulated_ns.max(1) as f64;
         self.rate = Some(self.rate.map_or(rate, |lowest| lowest.min(rate)));

@@ -15,6 +15,7 @@ const ADDED: [&str; 4] = ["copy_of", "here", "secrets_from", "time"];
 /// The system of a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SweptSystem {
+    /// The name of the system.
     pub name: String,
     /// A digest of its description, which is the same in every folder.
     pub digest: String,
@@ -30,6 +31,7 @@ pub struct SweptSystem {
 }
 
 impl SweptSystem {
+    /// `None` if the scenario tests a design.
     pub fn of(scenario: &Scenario) -> Option<Self> {
         let system = scenario.system()?;
         Some(Self {
@@ -42,6 +44,7 @@ impl SweptSystem {
         })
     }
 
+    /// The advice if this many seeds do not try all themes.
     pub fn too_few_seeds(&self, seeds: u64) -> Option<String> {
         (seeds < self.round)
             .then(|| format!("too few seeds: run at least {} seeds to try all themes", self.round))

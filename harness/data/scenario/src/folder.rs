@@ -8,8 +8,6 @@ use std::path::{Path, PathBuf};
 
 use wrack_history::sort::OrderBy;
 
-use super::has_scenarios;
-
 /// The content of a folder, at any depth.
 #[derive(Default)]
 pub struct Listing {
@@ -22,6 +20,7 @@ pub struct Listing {
 /// Why a file or a folder is not read.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Skipped {
+    /// Its name starts with a dot.
     Hidden,
     /// Its extension is `.TOML` or the like.
     Extension,
@@ -81,6 +80,18 @@ pub fn list(folder: &Path) -> Result<Listing> {
     }
     listing.files.order_by(PathBuf::clone);
     Ok(listing)
+}
+
+/// Whether this is a TOML file, or a folder that directly contains one. `Cargo.toml` does not count.
+pub fn has_scenarios(place: &Path) -> bool {
+    let is_one = |path: &Path| {
+        path.extension().is_some_and(|extension| extension == "toml")
+            && !path.ends_with("Cargo.toml")
+    };
+    match std::fs::read_dir(place) {
+        Ok(entries) => entries.flatten().any(|entry| is_one(&entry.path())),
+        Err(_) => is_one(place),
+    }
 }
 
 /// Whether a name has an extension such as `.md`. The folder `v1.2` has none.

@@ -13,9 +13,9 @@ use wrack_history::{Anomaly, Catalogue, Run, SmolStr};
 use wrack_plain_text::{cause, stack, text};
 use wrack_runner::Case;
 use wrack_runner::fault_profile::{Family, FaultProfile, FindingName};
-use wrack_runs::tally::{Breach, KnownFinding, Sighting};
 
 use super::sources::{self, Location};
+use crate::tally::{Breach, KnownFinding, Sighting};
 
 /// The innermost function is often a helper that many others call.
 const FUNCTIONS_MAX: usize = 2;
@@ -23,9 +23,13 @@ const WITHOUT_FAULT: &str = "without a fault";
 
 /// An unexpected anomaly of one run.
 pub struct Named {
+    /// The code of the violated guarantee.
     pub code: SmolStr,
+    /// Its [`name`].
     pub name: String,
+    /// What happened, and its cause if that is known.
     pub text: String,
+    /// The line of the user's code that it concerns.
     pub location: Option<Location>,
 }
 

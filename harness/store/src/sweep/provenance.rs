@@ -16,9 +16,9 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use wrack_runner::{Case, determinism};
 
-pub use current::{verify_current, warn_if_outdated};
+pub use current::{outdated, verify_current};
 use programs::Programs;
-pub use recorder::Recorder;
+pub use recorder::{Inputs, Recorder};
 
 /// Hashes by the names of files or services.
 type Hashes = BTreeMap<String, String>;
@@ -26,6 +26,7 @@ type Hashes = BTreeMap<String, String>;
 /// The number of differences that a message names.
 const NAMED_MAX: usize = 4;
 
+/// The hashes of everything that a sweep has tested.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Provenance {
     /// The revision of the engine, which determines what a seed does.
@@ -55,6 +56,7 @@ enum Difference {
     Executable,
 }
 
+/// What has changed. It displays as a short list of names.
 #[derive(Debug, Default)]
 pub struct Differences(BTreeSet<Difference>);
 
@@ -116,7 +118,7 @@ impl Provenance {
 /// The scenario files below a folder, relative to it; `None` if there is no such folder.
 fn scenarios_in(folder: &Path) -> Option<BTreeSet<String>> {
     let folder = folder.canonicalize().ok().filter(|folder| folder.is_dir())?;
-    let files = crate::source::folder::list(&folder).ok()?.files;
+    let files = wrack_scenario::folder::list(&folder).ok()?.files;
     let relative = files.iter().filter_map(|file| file.strip_prefix(&folder).ok());
     Some(relative.map(|file| file.display().to_string()).collect())
 }

@@ -8,8 +8,8 @@ use wrack_scenario::Scenario;
 
 use super::programs::Programs;
 use super::{Difference, Differences, Hashes, Provenance, hash, scenarios_in};
-use crate::exit::Failure;
-use crate::sweeps::Plan;
+use crate::Error;
+use crate::sweep::Plan;
 
 #[derive(Default)]
 struct Comparison {
@@ -27,7 +27,7 @@ pub fn verify_current(
     folder: &Path,
     given: Option<&Scenario>,
     designs: &Catalogue,
-) -> Result<BTreeMap<String, String>, Failure> {
+) -> Result<BTreeMap<String, String>, Error> {
     let Some(provenance) = &plan.provenance else {
         return Ok(BTreeMap::new());
     };
@@ -38,7 +38,7 @@ pub fn verify_current(
     }
     let Comparison { changed, unverified } = comparison;
     if !changed.0.is_empty() {
-        return Err(Failure::input(format!(
+        return Err(Error::Invalid(format!(
             "{} is out of date: {changed} changed after the sweep ran; repeat the sweep with --replace",
             folder.display()
         )));
@@ -51,12 +51,9 @@ pub fn verify_current(
     Ok(plan.groups.iter().take(1).map(|group| (group.scenario.clone(), warning.clone())).collect())
 }
 
-/// Prints a warning if the shards that are merged agree with each other, but not with the files on this machine.
-pub fn warn_if_outdated(plan: &Plan, folder: &Path) {
-    let Some(provenance) = &plan.provenance else { return };
-    if let Err(changed) = compare(provenance, folder, None).changed.into_result() {
-        errln!("warning: these results are out of date: {changed} changed after the sweep ran");
-    }
+/// What has certainly changed on this machine since the sweep in this folder ran, if anything.
+pub fn outdated(plan: &Plan, folder: &Path) -> Option<Differences> {
+    compare(plan.provenance.as_ref()?, folder, None).changed.into_result().err()
 }
 
 fn compare(provenance: &Provenance, folder: &Path, given: Option<&Programs>) -> Comparison {

@@ -9,7 +9,7 @@ use wrack_scenario::system::ImageSource;
 use wrack_scenario::{Scenario, System};
 
 use super::{Difference, Hashes, from_working_folder, hash, sources};
-use crate::sweeps::system;
+use crate::sweep::system;
 
 /// The start of a name that is relative to the folder of the system.
 const HERE: &str = "{here}/";

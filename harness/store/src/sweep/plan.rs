@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::path::Path;
-use std::time::Duration;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use wrack_history::Seed;
@@ -18,7 +17,6 @@ use wrack_runs::tally::{KnownFindings, RunRecord, Tally};
 use super::provenance::Provenance;
 use super::shards::{self, Shard};
 use super::system::SweptSystem;
-use crate::cli;
 
 pub(super) const FORMAT: u32 = 1;
 const SEEDS: u64 = 1_000;
@@ -31,7 +29,9 @@ pub struct Plan {
     pub(super) format: u32,
     wrack_version: String,
     engine: String,
+    /// One entry for each scenario and variant.
     pub groups: Vec<PlannedGroup>,
+    /// The seeds of all shards together.
     pub seeds: Range<u64>,
     /// Absent in a merged sweep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -41,7 +41,7 @@ pub struct Plan {
     merged_shards: BTreeSet<Shard>,
     /// Whether the command that wrote this sweep reached its end. Plans of earlier versions do not say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) progress: Option<Progress>,
+    pub progress: Option<Progress>,
     /// The shards that contributed runs, but were killed or interrupted.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) unfinished_shards: BTreeSet<Shard>,
@@ -74,30 +74,46 @@ pub struct Plan {
 /// How far a sweep got. A sweep with only a time limit plans no number of runs, so nothing else shows that it was cut short.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Progress {
+pub enum Progress {
+    /// It is running, or was killed or interrupted.
     Started,
-    /// It ended by itself, with this number of lines in `runs.jsonl`.
+    /// It ended by itself.
     Finished {
+        /// The number of lines in `runs.jsonl`.
         runs: u64,
     },
 }
 
+/// What the user chooses about the runs of a sweep.
+pub struct Options<'a> {
+    /// The files and folders of the scenarios, as the user named them.
+    pub paths: &'a [PathBuf],
+    /// The name of the engine.
+    pub engine: &'a str,
+    /// The seeds, unless the default applies.
+    pub seeds: Option<Range<u64>>,
+    /// The number of this shard, from 1, and the number of all shards.
+    pub shard: Option<(u64, u64)>,
+    /// Whether wall-clock or CPU time ends the sweep.
+    pub has_time_limit: bool,
+    /// Whether runs end at their first linearizability anomaly.
+    pub stop_early: bool,
+    /// Whether earlier runs influence which seeds come next.
+    pub guided: bool,
+}
+
 impl Plan {
-    pub fn new(
-        cases: &[Case<'_>],
-        grid: Option<Grid>,
-        options: &cli::Sweep,
-        time_limit: Option<Duration>,
-    ) -> Self {
+    /// Plans the runs of these cases, and hashes what they test.
+    pub fn new(cases: &[Case<'_>], grid: Option<Grid>, options: Options<'_>) -> Self {
         let usual = if grid.is_some() { SEEDS_OF_COMPARISON } else { SEEDS };
         // With a time limit and without a range of seeds, the number of runs is unlimited.
-        let endless = time_limit.or(options.cpu_limit).is_some().then_some(0..SEED_END);
+        let endless = options.has_time_limit.then_some(0..SEED_END);
         Self {
             format: FORMAT,
             wrack_version: env!("CARGO_PKG_VERSION").into(),
-            engine: options.on.engine.name.into(),
+            engine: options.engine.into(),
             groups: cases.iter().copied().map(PlannedGroup::of).collect(),
-            seeds: options.seeds.clone().or(endless).unwrap_or(0..usual),
+            seeds: options.seeds.or(endless).unwrap_or(0..usual),
             shard: options.shard.map(Shard::from),
             merged_shards: BTreeSet::new(),
             progress: None,
@@ -105,7 +121,7 @@ impl Plan {
             stop_early: options.stop_early,
             guided: options.guided,
             grid,
-            provenance: Some(Provenance::of(cases, &options.scenarios.paths)),
+            provenance: Some(Provenance::of(cases, options.paths)),
             contexts: Vec::new(),
             skipped: BTreeMap::new(),
             commands: cases.iter().map(|case| result::command(*case, None)).collect(),
@@ -118,8 +134,29 @@ impl Plan {
         }
     }
 
+    /// The plan with the hashes of the earlier sweep that it continues.
+    ///
+    /// Errors: the reason why the earlier results cannot be reused.
+    pub fn continuing(&self, earlier: &Self) -> Result<Self, String> {
+        for (now, then) in self.groups.iter().zip(&earlier.groups) {
+            if now.scenario == then.scenario && now.scenario_hash != then.scenario_hash {
+                return Err(format!("the scenario {} changed after it ran", now.scenario));
+            }
+        }
+        if !earlier.has_runs_of(self) {
+            return Err("it has other scenarios, seeds or options, or another version of Wrack".into());
+        }
+        let mut plan = self.clone();
+        plan.inherit_skipped(earlier);
+        let Some((now, then)) = plan.provenance.as_mut().zip(earlier.provenance.as_ref()) else {
+            return Err("it comes from an older Wrack, which did not record what it tested".into());
+        };
+        now.resume(then).map_err(|changed| format!("{changed} changed after it ran"))?;
+        Ok(plan)
+    }
+
     /// Whether both plan the same runs. Their commands and systems can differ, because they contain the paths of a machine.
-    pub(super) fn has_runs_of(&self, other: &Self) -> bool {
+    fn has_runs_of(&self, other: &Self) -> bool {
         *self
             == Self {
                 merged_shards: self.merged_shards.clone(),
@@ -140,7 +177,7 @@ impl Plan {
     }
 
     /// Also skips what another part of the same sweep has skipped, because that part has not confirmed it.
-    pub(super) fn inherit_skipped(&mut self, other: &Self) {
+    fn inherit_skipped(&mut self, other: &Self) {
         for (group, findings) in &other.skipped {
             self.skipped.entry(*group).or_default().0.extend(findings.0.iter().cloned());
         }
@@ -211,6 +248,7 @@ impl Plan {
         self.grid.as_ref().is_some_and(|grid| grid.points[group].permits(code))
     }
 
+    /// Whether earlier runs influence which seeds come next.
     pub fn is_guided(&self) -> bool {
         self.guided
     }
@@ -296,7 +334,7 @@ pub enum SeedOrder {
 
 impl SeedOrder {
     /// The next seed; none if all were handed out, or if it depends on runs that are under way.
-    pub fn next(&mut self) -> Option<Seed> {
+    pub fn next_seed(&mut self) -> Option<Seed> {
         match self {
             Self::Plain(seeds, done) => seeds.find(|seed| !done.contains(seed)).map(Seed::from),
             Self::Guided(guide, _) => guide.next(1).pop(),
@@ -316,7 +354,7 @@ impl SeedOrder {
     }
 
     /// Adds a run of an interrupted sweep. Returns `false` if the run was added before.
-    pub(super) fn restore(&mut self, record: &RunRecord) -> bool {
+    pub fn restore(&mut self, record: &RunRecord) -> bool {
         match self {
             Self::Plain(_, done) => done.insert(record.seed.first),
             Self::Guided(guide, done) => {

@@ -6,7 +6,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use super::{Hashes, from_working_folder, sources};
-use crate::source::Source;
+use crate::file::read_text;
 
 /// The type (`NT_GNU_BUILD_ID`, little-endian) and the owner of the ELF note that contains the linker's hash.
 const BUILD_ID_NOTE: &[u8] = b"\x03\0\0\0GNU\0";
@@ -73,9 +73,10 @@ pub fn read_definition(path: &Path) -> Option<String> {
 /// the values that it reads from configuration files, and nothing else of those files.
 pub fn of_definition(path: &Path) -> Option<String> {
     let text = read_definition(path)?;
-    let source = Source::File(path.into());
-    let complete =
-        wrack_scenario::bring_in_files("", &text, |file, _| source.beside(file).imported_text());
+    let complete = wrack_scenario::bring_in_files("", &text, |file, _| {
+        let imported = Some(path.with_file_name("").join(file)).filter(|path| path.is_file());
+        imported.and_then(|path| read_text(&path).ok()).ok_or_else(|| format!("cannot read {file}"))
+    });
     Some(of_text(&wrack_scenario::without_secrets(
         &complete.map_or(text, |complete| complete.text),
     )))

@@ -15,8 +15,8 @@ use wrack_runs::pipeline::PlannedGroup;
 use wrack_runs::tally::RunRecord;
 
 use super::shards::Shard;
-use super::{Plan, RUNS, read_plan, read_records};
-use crate::exit::{Exit, Failure};
+use super::{Plan, RUNS, read_plan, records};
+use crate::Error;
 
 /// The bytes of records that are sorted in memory.
 const BATCH_BYTES: usize = 16 << 20;
@@ -34,7 +34,7 @@ pub struct Union {
 impl Union {
     /// Errors: the plans differ in more than the shard, the shards have tested different programs, or two shards contain
     /// different results for the same run.
-    pub fn read(folders: &[PathBuf]) -> Result<Self, Failure> {
+    pub fn read(folders: &[PathBuf]) -> Result<Self, Error> {
         let mut whole: Option<Plan> = None;
         let mut batches = Batches::new(BATCH_BYTES).map_err(temporary)?;
         let mut shards = BTreeSet::new();
@@ -45,14 +45,14 @@ impl Union {
             let plan = own.clone().of_all_shards();
             if let Some(whole) = &mut whole {
                 whole.join(&plan).map_err(|reason| {
-                    Failure::input(format!(
+                    Error::Invalid(format!(
                         "{} is not a shard of the same sweep as {}: {reason}; run all shards with the same build and options",
                         folder.display(),
                         folders[0].display()
                     ))
                 })?;
             }
-            let read = read_records(&folder.join(RUNS), &plan, |record, line| {
+            let read = records::read(&folder.join(RUNS), &plan, |record, line| {
                 batches.add((record.group, record.seed), line).map_err(temporary)
             })?;
             // A shard that ended before its first run has contributed nothing.
@@ -67,7 +67,7 @@ impl Union {
             whole.get_or_insert(plan);
         }
         let mut whole =
-            whole.ok_or_else(|| Failure::usage("name at least one folder of a sweep"))?;
+            whole.ok_or_else(|| Error::Invalid("name at least one folder of a sweep".into()))?;
         // A second attempt at a shard makes up for the first.
         unfinished.retain(|shard| !finished.iter().any(|other| other.contains(*shard)));
         whole.unfinished_shards = unfinished;
@@ -77,12 +77,13 @@ impl Union {
         Ok(union)
     }
 
+    /// Whether no shard has a run.
     pub fn is_empty(&self) -> bool {
         self.batches.ranges.is_empty()
     }
 
     /// Each run once, sorted by group and seed.
-    pub fn records(&self) -> impl Iterator<Item = Result<RunRecord, Failure>> {
+    pub fn records(&self) -> impl Iterator<Item = Result<RunRecord, Error>> {
         let mut last = None;
         self.batches.merged().filter_map(move |entry| match entry {
             Err(error) => Some(Err(temporary(error))),
@@ -90,7 +91,7 @@ impl Union {
         })
     }
 
-    fn verify_repeats(&self) -> Result<(), Failure> {
+    fn verify_repeats(&self) -> Result<(), Error> {
         let mut last: Option<(Key, String)> = None;
         for entry in self.batches.merged() {
             let (key, line) = entry.map_err(temporary)?;
@@ -101,7 +102,7 @@ impl Union {
                 let message = format!(
                     "{scenario} {variant} has two different results with seed {seed}: the run is not deterministic"
                 );
-                return Err(Failure::new(Exit::NotAsExpected, message));
+                return Err(Error::Nondeterministic(message));
             }
             last = Some((key, line));
         }
@@ -110,15 +111,12 @@ impl Union {
 }
 
 fn parse(line: &str) -> RunRecord {
-    RunRecord::from_json(line).expect("the line has been read before")
+    records::parse(line).expect("the line has been read before")
 }
 
-fn temporary(error: io::Error) -> Failure {
+fn temporary(error: io::Error) -> Error {
     let folder = std::env::temp_dir();
-    Failure::file(
-        folder.display(),
-        format!("cannot sort the runs here: {error}; set TMPDIR to another folder"),
-    )
+    Error::file(&folder, format!("cannot sort the runs here: {error}; set TMPDIR to another folder"))
 }
 
 /// Lines with keys, in sorted batches. In the file, each line begins with its key.
