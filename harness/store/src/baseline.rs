@@ -10,7 +10,9 @@ use wrack_runs::gate::{Baseline, BaselineGroup};
 pub fn read(text: &str) -> Result<Baseline, BaselineError> {
     // The version is checked first, because other versions may have other fields.
     let any: serde_json::Value = serde_json::from_str(text)?;
-    if let Some(format) = any["format"].as_u64().filter(|format| *format != u64::from(Baseline::FORMAT)) {
+    if let Some(format) =
+        any["format"].as_u64().filter(|format| *format != u64::from(Baseline::FORMAT))
+    {
         return Err(BaselineError::Format(format));
     }
     let mut baseline: Baseline = serde_json::from_str(text)?;
@@ -20,16 +22,14 @@ pub fn read(text: &str) -> Result<Baseline, BaselineError> {
     baseline.groups.iter_mut().for_each(name_metrics);
     for (index, group) in baseline.groups.iter().enumerate() {
         let BaselineGroup { scenario, variant, seeds, .. } = group;
-        let same = |one: &&BaselineGroup| {
-            one.scenario == group.scenario && one.variant == group.variant
-        };
+        let same =
+            |one: &&BaselineGroup| one.scenario == group.scenario && one.variant == group.variant;
         if baseline.groups[..index].iter().find(same).is_some() {
             return Err(BaselineError::Group(format!("{scenario} {variant} is listed twice")));
         }
         if group.findings.values().any(|count| count > seeds || *count == 0) {
-            let message = format!(
-                "{scenario} {variant} has a finding with an impossible number of seeds"
-            );
+            let message =
+                format!("{scenario} {variant} has a finding with an impossible number of seeds");
             return Err(BaselineError::Group(message));
         }
     }

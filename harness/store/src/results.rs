@@ -38,7 +38,8 @@ pub fn read(path: &Path) -> Result<Run, Error> {
         return Err(no_result(folder));
     }
     let text = read_text(&path)?;
-    let mut run = stored::read_result(&text).map_err(|error| Error::json(&path, "result", &error))?;
+    let mut run =
+        stored::read_result(&text).map_err(|error| Error::json(&path, "result", &error))?;
     verify_format(&path, run.format, RESULT_FORMAT)?;
     let path = folder.join("history.jsonl");
     let file = std::fs::File::open(&path).map_err(|error| Error::file(&path, error))?;
@@ -63,10 +64,7 @@ fn no_result(folder: &Path) -> Error {
         none if none.is_empty() => "`run` stores results, and `sweep` those of its findings".into(),
         some => format!("name one of the results in it:\n  {some}"),
     };
-    Error::file(
-        folder,
-        format!("this is not the folder of one run, with a result.json: {advice}"),
-    )
+    Error::file(folder, format!("this is not the folder of one run, with a result.json: {advice}"))
 }
 
 fn results_in(folder: &Path, depth: u32) -> Vec<PathBuf> {

@@ -60,7 +60,10 @@ pub fn read_plan(folder: &Path) -> Result<Plan, Error> {
         serde_json::from_str(&text).map_err(|error| Error::json(&path, "sweep", &error))?;
     verify_format(&path, plan.format, plan::FORMAT)?;
     if !plan.grid.iter().all(|grid| grid.has_points(plan.groups.len())) {
-        return Err(Error::Invalid(format!("{}: the grid does not fit the groups", path.display())));
+        return Err(Error::Invalid(format!(
+            "{}: the grid does not fit the groups",
+            path.display()
+        )));
     }
     Ok(plan)
 }

@@ -91,15 +91,7 @@ struct Run {
 ///
 /// Errors: there are more than [`HOSTS_MAX`] hosts, or the service's log filter is not valid.
 pub fn start(setup: Setup, start: Start, pulse: Pulse) -> Result<Box<dyn Driver>, Refusal> {
-    let Start {
-        config,
-        clients,
-        nemesis,
-        observer,
-        windows,
-        connections,
-        ..
-    } = start;
+    let Start { config, clients, nemesis, observer, windows, connections, .. } = start;
     if setup.runtime == Runtime::Turmoil && config.names.len() > HOSTS_MAX {
         let count = config.names.len();
         return Err(
@@ -154,11 +146,7 @@ impl Hosts {
         };
         let ids = || (0..).map(NodeId);
         let drives = ids().zip(&context.disks).map(|(id, disk)| {
-            Drive::new(
-                id,
-                disk.clone(),
-                config.environment.sync_latency.clone(),
-            )
+            Drive::new(id, disk.clone(), config.environment.sync_latency.clone())
         });
         let mut hosts = Self {
             engine,

@@ -144,7 +144,9 @@ impl Plan {
             }
         }
         if !earlier.has_runs_of(self) {
-            return Err("it has other scenarios, seeds or options, or another version of Wrack".into());
+            return Err(
+                "it has other scenarios, seeds or options, or another version of Wrack".into()
+            );
         }
         let mut plan = self.clone();
         plan.inherit_skipped(earlier);

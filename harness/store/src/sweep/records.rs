@@ -37,8 +37,7 @@ pub fn read(
         let bad = |column: usize, what: String| {
             Error::Invalid(format!("{}:{number}:{column}: {what}", path.display()))
         };
-        let record =
-            parse(&line).map_err(|error| bad(error.column(), error.to_string()))?;
+        let record = parse(&line).map_err(|error| bad(error.column(), error.to_string()))?;
         if record.group as usize >= plan.groups.len() {
             return Err(bad(1, format!("the plan has no group {}", record.group)));
         }

@@ -116,7 +116,10 @@ fn parse(line: &str) -> RunRecord {
 
 fn temporary(error: io::Error) -> Error {
     let folder = std::env::temp_dir();
-    Error::file(&folder, format!("cannot sort the runs here: {error}; set TMPDIR to another folder"))
+    Error::file(
+        &folder,
+        format!("cannot sort the runs here: {error}; set TMPDIR to another folder"),
+    )
 }
 
 /// Lines with keys, in sorted batches. In the file, each line begins with its key.

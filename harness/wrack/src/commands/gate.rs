@@ -21,9 +21,9 @@ use wrack_runner::{Case, Catalogue, Purpose, engines, result};
 use wrack_runs::gate::{
     Baseline, Checks, Context, Known, METRICS, Observed, Observer, Problem, decide,
 };
+use wrack_runs::gate::{names, sources};
 use wrack_runs::pipeline::{Executed, Plan, PlannedGroup};
 use wrack_scenario::{Date, Policy, read_policy};
-use wrack_runs::gate::{names, sources};
 
 use super::work::{self, SharedCase, Terms, Work};
 use super::{determinism, files, limit_jobs, require_deterministic, run, with_engine};

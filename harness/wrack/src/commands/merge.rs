@@ -18,8 +18,7 @@ pub fn merge(
     format: Format,
     is_verbose: bool,
 ) -> Result<Exit, Failure> {
-    let missing: Vec<_> =
-        folders.iter().filter(|folder| !folder.join(PLAN).is_file()).collect();
+    let missing: Vec<_> = folders.iter().filter(|folder| !folder.join(PLAN).is_file()).collect();
     if !missing.is_empty() {
         let names: Vec<_> = missing.iter().map(|folder| folder.display().to_string()).collect();
         let message = format!("no sweep in {}: nothing was merged", names.join(", "));

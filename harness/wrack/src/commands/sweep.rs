@@ -342,8 +342,7 @@ impl Store<'_> {
         let new = Vec::from_iter(record.sightings.iter().filter(|sighting| known.is_new(sighting)));
         let has_new_anomaly = new.iter().any(|sighting| !known.skipped().has(sighting));
         // In a comparison, a missed SLO is part of the answer.
-        let is_first_miss =
-            runs.tasks.plan.grid.is_none() && is_first_miss(tally, record);
+        let is_first_miss = runs.tasks.plan.grid.is_none() && is_first_miss(tally, record);
         if has_new_anomaly || !exits.is_empty() || is_first_miss {
             let may_break = |code: &str| runs.tasks.plan.may_break(group, code);
             return self.examples.add((case, example), known, may_break, runs.work);

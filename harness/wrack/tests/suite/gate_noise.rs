@@ -26,8 +26,10 @@ fn measure(scenario: &str) -> Runs {
         &["gate", scenario, "--seeds", &seeds, "--jobs", "1", "--write-baseline", "b.json"],
     )
     .exits(0);
-    let baseline =
-        wrack_store::baseline::read(&std::fs::read_to_string(folder.path().join("b.json")).unwrap()).unwrap();
+    let baseline = wrack_store::baseline::read(
+        &std::fs::read_to_string(folder.path().join("b.json")).unwrap(),
+    )
+    .unwrap();
     let group = baseline.groups.iter().find(|group| group.variant == "reference").unwrap();
     let of_seed = |seed: usize| {
         let figure = |(name, all): (&String, &Measured)| {

@@ -27,14 +27,22 @@ impl Recorder {
     /// `take_inputs` returns the files of a supervised system.
     ///
     /// Errors: a file has changed, so these runs may have tested another program than the earlier runs.
-    pub fn record(&mut self, provenance: &mut Provenance, take_inputs: fn(&System) -> Inputs) -> Result<bool, Differences> {
+    pub fn record(
+        &mut self,
+        provenance: &mut Provenance,
+        take_inputs: fn(&System) -> Inputs,
+    ) -> Result<bool, Differences> {
         let mut changed = Differences::default();
         let mut has_new = false;
         for (index, programs) in provenance.systems.iter_mut().enumerate() {
             let Programs { system, files, sources_at_start, .. } = programs;
             let Some(system) = system else { continue };
             let here = folder_of(system);
-            let inputs = if system.is_supervised { take_inputs(system) } else { entry_points(system, &here) };
+            let inputs = if system.is_supervised {
+                take_inputs(system)
+            } else {
+                entry_points(system, &here)
+            };
             for (opened, version) in inputs {
                 if !self.seen.insert((index, opened.clone(), version)) {
                     continue;

@@ -13,7 +13,8 @@ use crate::output::{self, Kind, read_text};
 
 pub fn read(path: &Path) -> Result<Baseline, Failure> {
     let text = read_text(path)?;
-    wrack_store::baseline::read(&text).map_err(|error| Failure::input(format!("{}:{error}", path.display())))
+    wrack_store::baseline::read(&text)
+        .map_err(|error| Failure::input(format!("{}:{error}", path.display())))
 }
 
 /// Writes the baseline, unless that would hide the reason why the gate has not passed. It was compared with the file `compared`.

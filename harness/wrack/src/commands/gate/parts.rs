@@ -7,11 +7,11 @@ use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{SEARCH, Scenario, System};
 use wrack_store::sweep::PLAN;
 
+use crate::cli;
 use crate::commands::system::Placement;
 use crate::commands::{added_scenarios, files};
 use crate::exit::Failure;
 use crate::source::Source;
-use crate::cli;
 
 /// Where `wrack keep` writes.
 const KEPT: &str = "scenarios/regressions";

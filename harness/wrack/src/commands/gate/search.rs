@@ -7,11 +7,11 @@ use std::path::Path;
 use wrack_history::seed::SEED_END;
 use wrack_runner::swarm::themes;
 use wrack_runner::{Case, Purpose, result};
+use wrack_runs::gate::names::{self, Named};
 use wrack_runs::gate::{Context, Gap, Observed, Observer, Seen};
 use wrack_runs::pipeline::{Executed, Plan, PlannedGroup};
 use wrack_runs::tally::Unexpected;
 use wrack_scenario::Policy;
-use wrack_runs::gate::names::{self, Named};
 use wrack_store::sweep::SweptSystem;
 
 use super::{DIFFERENT, Job, checks};

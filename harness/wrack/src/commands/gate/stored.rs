@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 
 use wrack_history::{Run, ScenarioKind};
 use wrack_runner::{Case, Catalogue, Purpose};
+use wrack_runs::gate::names::{self, Named};
 use wrack_runs::gate::{Context, Gap, Observed, Observer};
 use wrack_runs::pipeline::{self, Executed, PlannedGroup};
 use wrack_runs::tally::{RunRecord, Unexpected};
 use wrack_scenario::SEARCH;
 use wrack_sim::TraceLevel;
-use wrack_runs::gate::names::{self, Named};
 use wrack_store::sweep::provenance::verify_current;
 use wrack_store::sweep::{Plan, SweptSystem, Union};
 

@@ -10,7 +10,6 @@ use wrack_runner::swarm::themes;
 use wrack_runs::tally::GroupReport;
 use wrack_store::sweep::SweptSystem;
 
-
 /// Names in a list are cut off after this number.
 const NAMES_MAX: usize = 8;
 

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use wrack_history::{Catalogue, SmolStr, shell};
 use wrack_runner::Case;
+use wrack_runs::gate::names;
 use wrack_runs::gate::{Baseline, Problem};
 use wrack_runs::tally::{KnownFinding, KnownFindings};
-use wrack_runs::gate::names;
 use wrack_store::sweep::{PLAN, Stored};
 
 use crate::exit::Failure;
