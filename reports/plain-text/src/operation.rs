@@ -79,8 +79,7 @@ fn is_empty_endpoint_read(operation: &Operation, run: &Run) -> bool {
 
 /// The result of an operation in a few words.
 pub fn result(operation: &Operation) -> String {
-    let error = operation.details.as_ref().and_then(|details| details.error.as_deref());
-    let why = error.map(|error| format!(" ({error})")).unwrap_or_default();
+    let why = error_suffix(operation);
     match operation.outcome {
         Outcome::Ok if phrase::is_transaction(operation) => "committed".into(),
         Outcome::Ok if operation.result.is_nil() && !phrase::is_read(operation) => "ok".into(),
@@ -88,4 +87,10 @@ pub fn result(operation: &Operation) -> String {
         Outcome::Fail => format!("failed{why}"),
         Outcome::Info => format!("outcome unknown{why}"),
     }
+}
+
+/// The error of an operation in parentheses, after a space; empty if it has none.
+pub(crate) fn error_suffix(operation: &Operation) -> String {
+    let error = operation.details.as_ref().and_then(|details| details.error.as_deref());
+    error.map(|error| format!(" ({error})")).unwrap_or_default()
 }

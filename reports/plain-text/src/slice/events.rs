@@ -3,7 +3,7 @@
 use wrack_history::picture::{Anchor, AnchorKind, CauseStep};
 use wrack_history::slice::{Act, Event, Slice, Transfer};
 use wrack_history::term::{Field, Term};
-use wrack_history::{Fact, NodeIndex, Operation};
+use wrack_history::{Fact, NodeIndex, Operation, Outcome};
 
 use super::Words;
 use crate::fact::Tense;
@@ -119,11 +119,12 @@ impl Words<'_> {
     fn answer(self, id: u64) -> String {
         match self.0.history.operation(id) {
             Some(answered) if answered.is_ok() => operation::answer(answered, self.0),
-            Some(answered) => format!(
-                "answered {}, which {}",
-                operation::request(answered),
-                operation::result(answered).replace("outcome unknown", "had an unknown outcome")
-            ),
+            Some(answered) => {
+                let has_failed = answered.outcome == Outcome::Fail;
+                let outcome = if has_failed { "failed" } else { "had an unknown outcome" };
+                let why = operation::error_suffix(answered);
+                format!("answered {}, which {outcome}{why}", operation::request(answered))
+            }
             None => format!("answered operation {id}"),
         }
     }
