@@ -231,15 +231,6 @@ impl Words<'_> {
                 ),
                 "reloads the change, but not its idempotency key",
             ),
-            Finding::Partitioned { node, change, earlier } => worded(
-                format!(
-                    "{} sent {} to another partition than the earlier {}, so nothing kept the two in order",
-                    name(node),
-                    what(change),
-                    what(earlier)
-                ),
-                "picks another partition",
-            ),
             Finding::Overtook { node, change, earlier, relays: [fast, slow] } => worded(
                 format!(
                     "{} went through {} and overtook the earlier {}, which went through {}, and {} applied them as they came",
@@ -276,17 +267,6 @@ impl Words<'_> {
                     short_duration(*wait_ns)
                 ),
                 "queues a request that it cannot serve in time",
-            ),
-            Finding::Waiting { node, callee, kind, since_ns } => worded(
-                format!(
-                    "{} had been waiting since {} for {} to answer {}. {} received that call again and again, but never answered it",
-                    name(node),
-                    moment(*since_ns),
-                    name(callee),
-                    text::label(kind),
-                    name(callee)
-                ),
-                "",
             ),
             Finding::Ignored { node, change } => worded(
                 format!(
@@ -454,14 +434,6 @@ impl Words<'_> {
                 ),
                 "votes for a node that is behind",
             ),
-            Finding::ShownEarly { node, change } => worded(
-                format!(
-                    "{} returned the value of {} before that write had reached the nodes behind a later read",
-                    name(node),
-                    what(change)
-                ),
-                "returns a value that too few nodes have",
-            ),
             Finding::SkippedGap { node, sender, change, has_restarted } => {
                 let when = if *has_restarted { "restarted, and " } else { "" };
                 worded(
@@ -538,17 +510,6 @@ impl Words<'_> {
                 ),
                 "confirms before it is done",
             ),
-            Finding::Invented { node, key, value } => {
-                let value = text::label(&short(value));
-                worded(
-                    format!(
-                        "No client wrote the value {value} to {}. That value first appeared at {}",
-                        text::label(key),
-                        name(node)
-                    ),
-                    &format!("produces {value}"),
-                )
-            }
             Finding::NeverApplied { node, change } => worded(
                 format!("{} received {}, but never applied it", name(node), what(change)),
                 &format!("ignores {}", what(change)),
@@ -620,15 +581,6 @@ impl Words<'_> {
                     what(earlier)
                 ),
                 &format!("does not wait for {}", what(earlier)),
-            ),
-            Finding::BothCommitted { node, operation, other } => worded(
-                format!(
-                    "{} let {} commit, although {} had committed a conflicting change",
-                    name(node),
-                    what(operation),
-                    what(other)
-                ),
-                &format!("misses the conflict with {}", what(other)),
             ),
             Finding::CommittedAlone { node, index, holders, members } => worded(
                 format!(

@@ -169,8 +169,6 @@ pub enum Finding {
     LogsDiffer { node: NodeIndex, leader: NodeIndex, index: u64 },
     /// It decided on the operation with the support of too few of its peers.
     NoQuorum { node: NodeIndex, operation: u64, supporters: u32, members: u32 },
-    /// It returned a change that had not reached the nodes behind a later read.
-    ShownEarly { node: NodeIndex, change: u64 },
     /// It went on with later messages from the `sender`, although the change had not come.
     SkippedGap { node: NodeIndex, sender: NodeIndex, change: u64, has_restarted: bool },
     /// It restarted before it had passed the change on, and did not fetch it from the `source` again.
@@ -191,8 +189,6 @@ pub enum Finding {
     Discarded { node: NodeIndex, fact: Fact },
     /// It told the `source` that it was done with the change, before the change had got to its end.
     ReleasedEarly { node: NodeIndex, source: NodeIndex, change: u64 },
-    /// It was the first to have the value that a read returned, and which no client had written.
-    Invented { node: NodeIndex, key: SmolStr, value: Value },
     /// It acknowledged the change, although no node applied it then or later.
     AcknowledgedInVain { node: NodeIndex, change: u64 },
     /// It received the change, which never took effect.
@@ -214,16 +210,12 @@ pub enum Finding {
     NewToken { node: NodeIndex, first: NodeIndex, receiver: NodeIndex, has_restarted: bool },
     /// It applied a change before an `earlier` one.
     Reordered { node: NodeIndex, change: u64, earlier: u64 },
-    /// It sent a change and an `earlier` one to different partitions, between which there is no order.
-    Partitioned { node: NodeIndex, change: u64, earlier: u64 },
     /// It applied a change before an `earlier` one, after the two had passed through different `relays`.
     Overtook { node: NodeIndex, change: u64, earlier: u64, relays: [NodeIndex; 2] },
     /// It told the client that an operation had failed, and `applier` applied the operation afterwards.
     FailedTooSoon { node: NodeIndex, operation: u64, applier: NodeIndex },
     /// It took over, and loaded a copy from `store` that lacked a change which `store` had confirmed.
     LoadedWithout { node: NodeIndex, store: NodeIndex, change: u64 },
-    /// It let the transaction commit, although the `other` one conflicts with it.
-    BothCommitted { node: NodeIndex, operation: u64, other: u64 },
     /// Its call to `failed` did not succeed, but the operation changed the node `done`. `was_first` if it had made that change before.
     HalfDone {
         node: NodeIndex,
@@ -260,8 +252,6 @@ pub enum Finding {
     Retried { node: NodeIndex, receiver: NodeIndex, operation: u64, attempts: u32 },
     /// It kept accepting requests, although it worked on those that had arrived this long ago and whose clients had given up.
     Backlogged { node: NodeIndex, wait_ns: u64 },
-    /// It has been repeating a call of this kind since that time. The `callee` received the call, and never answered.
-    Waiting { node: NodeIndex, callee: NodeIndex, kind: SmolStr, since_ns: u64 },
     /// It refused the operation without trying to serve it.
     Refused { node: NodeIndex, operation: u64 },
     /// It received two calls of this kind for one key and with the same numbers, and perhaps no reply to the first got back.

@@ -115,7 +115,8 @@ fn follow(tracer: &mut Tracer<'_>, conflict: &Conflict) -> Option<Conclusion> {
         return Some(conclusion);
     }
     if transactions::are_transactions(tracer) {
-        return transactions::follow(tracer, offending, contradicted);
+        transactions::show(tracer);
+        return None;
     }
     let earlier = match &conflict.contradicted {
         Some(Exhibit::Fact(record)) => Some(record),

@@ -49,9 +49,8 @@ pub(super) fn follow<'a>(
                     role,
                     if role.node == *writer { *rival } else { *writer },
                 ),
-                None if epoch == newest && writer != rival && *writer != node => {
-                    leaders::shared_token(tracer, step, *epoch, [*writer, *rival])
-                }
+                // Two writers were given one token, which the store cannot know.
+                None if epoch == newest && writer != rival && *writer != node => None,
                 None => Some(leaders::not_fenced(tracer, [first, step], [*writer, *rival])),
             }
         }
@@ -77,7 +76,6 @@ pub(super) fn follow<'a>(
             Fact::Custom { .. } | Fact::Reported(_),
             Some((FactRecord { fact: Fact::Role { .. }, .. }, _)),
         ) => answered_in_role(tracer, step),
-        (Fact::Derived { .. }, _) => other.and_then(|change| skipped(tracer, step, change)),
         _ => consensus::follow(tracer, record, step, pair),
     };
     if specific.is_some() {
@@ -127,29 +125,6 @@ fn are_rivals(one: &Fact, other: &Fact) -> bool {
     let is_snapshot = |fact| matches!(fact, &Fact::Installed { .. } | &Fact::Compacted { .. });
     let is_report = |fact| matches!(fact, &Fact::Custom { .. } | &Fact::Reported(_));
     is_snapshot(one) && is_snapshot(other) || is_report(one) && is_report(other)
-}
-
-/// A copy went past a change in this step, without ever having received it.
-fn skipped(tracer: &mut Tracer<'_>, step: StepId, change: &Operation) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let (arrival, message) = flow.prompted_by(step)?;
-    let (node, sender) = (flow[step].node, flow[message].from);
-    let attempts = Vec::from_iter(
-        flow.carrying(change.id).filter(|it| (flow[*it].from, flow[*it].to) == (sender, node)),
-    );
-    let has_received =
-        attempts.iter().any(|it| flow[*it].arrival().is_some_and(|other| other <= step));
-    let is_streamed =
-        flow[message].operations.len() == 1 && flow.covers(change.invoke.ns, flow[step].ns);
-    // A change that its source had not applied yet cannot have been skipped.
-    let was_due = flow.noting(change.id).any(|(other, _)| other < step);
-    (is_streamed && was_due && !has_received).then_some(())?;
-    attempts.first().iter().for_each(|lost| tracer.show_sending(**lost, Some(change.id)));
-    tracer.show_arrival(arrival, flow[message].operations.first().copied());
-    Some(
-        Finding::SkippedGap { node, sender, change: change.id, has_restarted: false }
-            .blaming(arrival),
-    )
 }
 
 /// An operation had an effect in this step, although the rest of it failed or was lost.

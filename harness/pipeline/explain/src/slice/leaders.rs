@@ -1,9 +1,9 @@
 //! Two nodes that both acted in an exclusive role, such as leader or owner.
 
 use wrack_history::slice::Finding;
-use wrack_history::{NodeIndex, Operation, Value};
+use wrack_history::{NodeIndex, Operation};
 
-use super::content::{has_epoch, has_value};
+use super::content::has_epoch;
 use super::flow::StepId;
 use super::tracer::{Conclude, Conclusion, Tracer};
 use super::visit::Visit;
@@ -114,24 +114,4 @@ pub(super) fn not_fenced(
     // A write that had to wait for the successor's write was still legal when it arrived.
     let decided = if arrival < first { step } else { arrival };
     Finding::NotFenced { node, former, successor, has_restarted }.blaming(decided)
-}
-
-/// A store accepted a `writer` in this step, with the epoch that a `rival` had used. The epoch came from a third node.
-pub(super) fn shared_token(
-    tracer: &mut Tracer<'_>,
-    step: StepId,
-    epoch: u64,
-    [writer, rival]: [NodeIndex; 2],
-) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let token = Value::Integer(i64::try_from(epoch).ok()?);
-    let (_, grant) = flow.inbox(writer, ..step).rfind(|(_, it)| {
-        let reply = &flow[*it];
-        reply.call.is_some()
-            && reply.from != flow[step].node
-            && (has_epoch(reply.term(), epoch) || has_value(reply.term(), &token))
-    })?;
-    tracer.show_sending(grant, None);
-    let finding = Finding::SharedEpoch { node: writer, role: "writer".into(), rival };
-    Some(finding.blaming(flow[grant].sent))
 }

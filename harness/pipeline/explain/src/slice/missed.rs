@@ -224,24 +224,12 @@ impl<'a> Miss<'a> {
             .is_some_and(|source| source.is_quorum(tracer.flow) && !source.replies.is_empty());
         let has_heard = source
             .is_some_and(|source| source.replies.iter().any(|it| self.spread.has_value_in(*it)));
-        if let Some(earlier) = self.shown_by.as_ref().filter(|earlier| {
-            is_quorum && !has_heard && self.is_unacknowledged() && earlier.is_quorum(tracer.flow)
-        }) && tracer
-            .flow
-            .timeline
-            .exclusive_role(earlier.node, tracer.flow[earlier.answered].ns)
-            .is_none()
-        {
-            return Some(
-                Finding::ShownEarly { node: earlier.node, change: self.change.id }
-                    .blaming(earlier.answered),
-            );
-        }
+
         if !is_quorum && let Some(conclusion) = self.follow_old_value(tracer, node, until, depth) {
             return Some(conclusion);
         }
         if let Some(source) = source.filter(|_| is_quorum)
-            && let Some(conclusion) = self.missed_by_quorum(tracer, source)
+            && let Some(conclusion) = self.written_to_too_few(tracer, source)
         {
             return Some(conclusion);
         }
@@ -424,11 +412,6 @@ impl<'a> Miss<'a> {
             Finding::AcknowledgedInVain { node: decider.node, change: self.change.id }
                 .blaming(decider.answered),
         )
-    }
-
-    /// Whether the change was still in flight when the read began.
-    pub fn is_unacknowledged(&self) -> bool {
-        !self.change.is_ok() || self.read.is_some_and(|read| !self.change.precedes(read))
     }
 
     /// Two nodes accepted the change and the older one that won, and the clock of one of them was wrong.

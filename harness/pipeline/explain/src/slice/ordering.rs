@@ -73,8 +73,8 @@ fn parted(
     tracer.show_sending(ahead, Some(early.id));
     let (change, earlier) = (early.id, late.id);
     if partition(ahead) != partition(behind) {
-        let finding = Finding::Partitioned { node: flow[ahead].from, change, earlier };
-        return Some(finding.blaming(flow[ahead].sent));
+        // Nothing keeps two partitions in order, so the node that chose them may be at fault.
+        return Some(Finding::Reordered { node: applier, change, earlier }.unverified());
     }
     // Either the source should have used one relay, or the last node should have restored the order.
     let relays = [flow[ahead].to, flow[behind].to];

@@ -114,7 +114,7 @@ fn why_stuck<'a>(
         });
     }
     let arrival = flow[deepest].arrival()?;
-    if let Some(conclusion) = backlogged(tracer, arrival).or_else(|| waiting(tracer, node, end)) {
+    if let Some(conclusion) = backlogged(tracer, arrival) {
         return Some(conclusion);
     }
     let caller = flow[deepest].from;
@@ -148,33 +148,6 @@ fn backlogged(tracer: &mut Tracer<'_>, arrival: StepId) -> Option<Conclusion> {
     tracer.show_arrival(queued, Some(operation.id));
     tracer.show_fact(step, fact);
     Some(Finding::Backlogged { node, wait_ns: flow[step].ns - flow[queued].ns }.blaming(arrival))
-}
-
-/// Up to the step `end`, a node kept repeating a call that its callee received and never answered.
-fn waiting(tracer: &mut Tracer<'_>, node: NodeIndex, end: StepId) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let last = flow.steps_of(node, ..end).next_back()?;
-    let recent = flow.first_step_from(flow[last].ns.saturating_sub(SECOND))..end;
-    let repeats = flow.outbox(node, recent).filter(|it| {
-        let call = &flow[*it];
-        call.call_number().is_some() && call.call.is_none() && call.arrival().is_some()
-    });
-    let (first, last) = repeats.map(|it| (flow.first_attempt(it), it)).min()?;
-    let mut attempts = flow
-        .outbox(node, flow[first].sent..end)
-        .filter(|it| flow[*it].term() == flow[first].term());
-    (attempts.clone().count() >= REPEATS_MIN && attempts.all(|it| flow[it].replies.is_empty()))
-        .then_some(())?;
-    tracer.show_sending(first, None);
-    tracer.show_sending(last, None);
-    let finding = Finding::Waiting {
-        node,
-        callee: flow[first].to,
-        kind: flow[first].name().clone(),
-        since_ns: flow.sent_ns(first),
-    };
-    // The callee may be waiting for another node, as in a deadlock.
-    Some(finding.unverified())
 }
 
 /// No node had the exclusive role that one had before, or that role moved again and again.

@@ -36,10 +36,7 @@ pub(super) fn follow_excess<'a>(
         Some((change, two_effects(tracer, change).filter(|[_, second]| second.0 < until)?))
     };
     let Some((change, [first, second])) = on_key.clone().filter(is_suspect).find_map(twice) else {
-        let conclusion = replayed(tracer, answer, on_key.clone());
-        return conclusion.or_else(|| {
-            is_excess(tracer.anomaly).then(|| executed_twice(tracer, answer, on_key))?
-        });
+        return executed_twice(tracer, answer, on_key);
     };
     if let Some(source) = flow.visits(answer).last() {
         tracer.show_answer(answer, source);
@@ -61,69 +58,19 @@ fn has_fallen_behind(tracer: &Tracer<'_>, answer: &Operation, other: Option<&Ope
     after < before && !is_excess(tracer.anomaly) && changes.all(adds)
 }
 
-/// A node that reports no effects shows too much after a restart, when it had been fed a change for the second time.
-fn replayed<'a>(
+/// A node that reports no effects gave two different results for one increment, so it executed the increment twice.
+fn executed_twice<'a>(
     tracer: &mut Tracer<'a>,
     answer: &'a Operation,
     changes: impl Iterator<Item = &'a Operation>,
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
-    let source = flow.visits(answer).pop()?;
-    let node = source.node;
-    let mut changes = changes.filter(|change| {
-        change.function == "increment" || is_excess(tracer.anomaly) && !tracer.only_reads(change)
-    });
-    let (change, first, second) = changes.find_map(|change| {
-        let fed =
-            flow.carrying(change.id).filter(|it| flow[*it].to == node && flow[*it].call.is_some());
-        let mut arrivals =
-            fed.filter_map(|it| flow[it].arrival()).filter(|step| *step < source.answered);
-        let is_durable =
-            |step: &StepId| flow.stored_in(*step).is_some_and(|it| flow[it].synced_by.is_some());
-        let first = arrivals.find(is_durable)?;
-        let boot = flow.first(Trigger::Boot, node, first..)?;
-        let second = arrivals.find(|step| *step > boot && flow.stored_in(*step).is_some())?;
-        Some((change, first, second))
-    })?;
-    // A replay that had counted twice would have spoiled earlier answers too, and a later restart starts afresh.
-    let has_answered = |other: &Operation| {
-        other.key == answer.key
-            && other.is_ok()
-            && !other.result.is_nil()
-            && other.invoke.ns > flow[second].ns
-            && other.precedes(answer)
-            && flow.visits(other).last().is_some_and(|visit| visit.node == node)
-    };
-    if flow.timeline.run.history.operations.iter().any(has_answered)
-        || flow.first(Trigger::Boot, node, second..source.answered).is_some()
-    {
+    if !is_excess(tracer.anomaly) {
         return None;
     }
-    tracer.show_answer(answer, &source);
-    tracer.show_arrival(first, Some(change.id));
-    tracer.show_restart(node, first, second);
-    tracer.show_arrival(second, Some(change.id));
-    let finding = Finding::Duplicated {
-        node,
-        first: node,
-        sender: None,
-        operation: Some(change.id),
-        repeat: None,
-        has_restarted: true,
-    };
-    Some(finding.blaming(flow.stored_in(second)?))
-}
-
-/// A node that reports no effects gave two different results for one increment, so it executed the increment twice.
-fn executed_twice<'a>(
-    tracer: &mut Tracer<'a>,
-    answer: &'a Operation,
-    mut changes: impl Iterator<Item = &'a Operation>,
-) -> Option<Conclusion> {
-    let flow = tracer.flow;
     let source = flow.visits(answer).pop()?;
-    let (change, replies) = changes.find_map(|change| {
-        (change.function == "increment").then_some(())?;
+    let mut increments = changes.filter(|change| change.function == "increment");
+    let (change, replies) = increments.find_map(|change| {
         let calls = flow.carrying(change.id).filter(|it| flow[*it].to == source.node);
         let mut replies = calls.flat_map(|call| flow[call].replies.iter().copied()).filter(|it| {
             flow[*it].sent < source.answered

@@ -22,8 +22,7 @@ pub(super) fn suspects(finding: &Finding, events: &[Event]) -> Vec<NodeIndex> {
         }
 
         // The node contradicted what it had itself received, stored or promised.
-        Finding::BothCommitted { node, .. }
-        | Finding::CommittedOldTerm { node, .. }
+        Finding::CommittedOldTerm { node, .. }
         | Finding::Contradicted { node, .. }
         | Finding::Deposed { node, .. }
         | Finding::HalfDone { node, .. }

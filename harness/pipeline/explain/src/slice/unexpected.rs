@@ -1,9 +1,8 @@
-//! A read that shows what it must not: it follows the value back to where it first appeared.
+//! A read that shows what it must not: it follows a refused change back to the node that passed it on.
 
+use wrack_history::Operation;
 use wrack_history::slice::Finding;
-use wrack_history::{Fact, NodeIndex, Operation};
 
-use super::content::has_entry;
 use super::flow::StepId;
 use super::missed::COPIES_MAX;
 use super::spread::{Spread, stored_value};
@@ -42,11 +41,8 @@ pub(super) fn follow<'a>(
         .iter()
         .filter(|it| it.key == read.key && it.invoke < read.complete);
 
-    let Some(change) =
-        change.or_else(|| writers.rfind(|it| is_refused(it) && stored_value(it) == &read.result))
-    else {
-        return follow_foreign_value(tracer, read, source.node, source.answered);
-    };
+    let change = change
+        .or_else(|| writers.rfind(|it| is_refused(it) && stored_value(it) == &read.result))?;
 
     tracer.include_operation(change, source.answered);
     let arrival = Spread::new(flow, change).arrival(source.node, source.answered)?;
@@ -87,41 +83,4 @@ pub(super) fn published_early(
         })?;
     }
     None
-}
-
-/// No client wrote the value, so some node made it up.
-fn follow_foreign_value(
-    tracer: &mut Tracer<'_>,
-    read: &Operation,
-    mut node: NodeIndex,
-    mut until: StepId,
-) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    // The result of a change, such as `false`, is no stored value.
-    (tracer.only_reads(read) && !read.result.is_nil() && read.result.as_list().is_none())
-        .then_some(())?;
-    for _ in 0..COPIES_MAX {
-        let mut inbox = flow.inbox(node, ..until);
-        let Some((step, message)) =
-            inbox.find(|(_, it)| has_entry(flow[*it].term(), &read.key, &read.result))
-        else {
-            break;
-        };
-        tracer.show_arrival(step, None);
-        (node, until) = (flow[message].from, flow[message].sent);
-    }
-    let is_origin = |(_, fact): &(_, &Fact)| matches!(fact, Fact::Derived { key, value, .. } | Fact::Effect { key, value, .. } if *key == read.key && *value == read.result);
-    if let Some((step, fact)) = flow.facts_of(node, ..=until).find(is_origin) {
-        tracer.show_arrival(flow.begun_by(step), None);
-        tracer.show_fact(step, fact);
-    }
-    // The value of a counter is always computed.
-    let may_explain = |change: &Operation| {
-        let is_change = change.key == read.key && !tracer.only_reads(change);
-        is_change && (!stores_value(tracer, change) || *stored_value(change) == read.result)
-    };
-    let is_foreign = !flow.timeline.run.history.operations.iter().any(may_explain);
-    (is_foreign && flow.covers(0, read.complete.ns)).then_some(())?;
-    // The node may have computed the value from a wrong input, so its step is not blamed.
-    Some(Finding::Invented { node, key: read.key.clone(), value: read.result.clone() }.unverified())
 }

@@ -14,12 +14,10 @@ use crate::program::root;
 type Row = (&'static str, &'static str, Option<&'static str>, fn(&Failure) -> bool);
 
 #[rustfmt::skip]
-const ROWS: [Row; 7] = [
+const ROWS: [Row; 5] = [
     ("backup", "no_dedupe_restore", Some("pod"), finds!(Finding::Unrecognised { .. })),
     ("event-sourcing", "early_serve", Some("view"), finds!(Finding::Reloading { .. })),
-    ("locks", "no_ttl", None, finds!(Finding::Waiting { .. })),
     ("outbox/sale-out-of-order.toml", "apply_as_it_comes", None, finds!(Finding::Overtook { .. })),
-    ("partitioned-log", "random_partition", Some("service"), finds!(Finding::Partitioned { .. })),
     ("regions", "two_homes", Some("region"), finds!(Finding::FellBack { .. })),
     ("retries/retry-storm.toml", "unbounded_queue", Some("backend"), finds!(Finding::Backlogged { .. })),
 ];
