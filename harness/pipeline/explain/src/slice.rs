@@ -19,13 +19,15 @@
 //! | transactions that cannot all have committed | `transactions` |
 //! | clients that waited in vain | `outage` |
 //!
-//! Where several of them can explain a missing change, `patterns` lists the order in which they are tried.
+//! A function that takes a `&mut Tracer` follows the data, and shows the steps that it passes whatever it finds. A pattern takes
+//! a `&Tracer`, and returns its steps with its finding. Where several patterns can apply, `patterns` lists them in order.
 //!
-//! Those modules recognise patterns, and most bugs in a new design match none of them. Three more modules need no pattern:
+//! Most bugs in a new design match no pattern. Three more modules need none:
 //! `frontier` finds how far a missing change got, `ways` adds the hops in between, and `suspects` decides which findings are
 //! causes in any design.
 
 mod behind;
+mod conclusion;
 mod conflicting;
 mod consensus;
 mod content;
@@ -45,6 +47,7 @@ mod quorum;
 mod repeated;
 mod routing;
 mod spread;
+mod steps;
 mod storage;
 mod suspects;
 mod tracer;
@@ -60,8 +63,10 @@ use wrack_history::conflict::{Conflict, Exhibit};
 use wrack_history::slice::Slice;
 use wrack_history::{Anomaly, Fact, Operation};
 
+use conclusion::Conclusion;
 pub(crate) use flow::Flow;
-use tracer::{Conclusion, Tracer};
+use patterns::{Situation, first_match};
+use tracer::Tracer;
 
 /// How many operations an anomaly without a conflict contributes to its slice.
 const OPERATIONS_MAX: usize = 3;
@@ -84,6 +89,9 @@ pub(crate) fn derive(flow: &mut Flow<'_>, anomaly: &Anomaly, origin: Origin) -> 
         Some(conflict) => follow(&mut tracer, conflict),
         None => follow_unknown(&mut tracer),
     };
+    if let Some(conclusion) = &mut conclusion {
+        tracer.adopt(conclusion);
+    }
     // What never happened is dated by the event that required it, and a later fault may have prevented it.
     let is_event = conflict.is_some_and(|conflict| conflict.offending.is_some());
     let until_ns = anomaly.at_ns.filter(|_| is_event).unwrap_or(u64::MAX);
@@ -93,7 +101,9 @@ pub(crate) fn derive(flow: &mut Flow<'_>, anomaly: &Anomaly, origin: Origin) -> 
     if origin == Origin::Unknown {
         conclusion = conclusion.map(Conclusion::in_unknown_design);
     }
-    if origin == Origin::Unknown || !conclusion.as_ref().is_some_and(Conclusion::is_cause) {
+    if origin == Origin::Unknown
+        || !conclusion.as_ref().is_some_and(|conclusion| conclusion.is_cause)
+    {
         tracer.add_context(|tracer| ways::show(tracer, until_ns));
     }
     let slice = tracer.finish(conclusion, until_ns);
@@ -140,8 +150,7 @@ fn follow_answer<'a>(
     answer: &'a Operation,
     other: Option<&'a Operation>,
 ) -> Option<Conclusion> {
-    let conclusion =
-        repeated::follow_excess(tracer, answer, other).or_else(|| lineage::follow(tracer, answer));
+    let conclusion = first_match(tracer, Situation::WrongAnswer { answer, other });
     if conclusion.is_some() {
         return conclusion;
     }

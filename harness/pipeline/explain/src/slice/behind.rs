@@ -3,9 +3,11 @@
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, NodeIndex, Operation};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::flow::{MessageId, StepId, Trigger};
 use super::missed::Miss;
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::patterns::{Situation, first_match};
+use super::tracer::Tracer;
 
 /// The number of healthy operations from which the usual way is learned.
 pub(super) const SAMPLES: usize = 40;
@@ -33,34 +35,13 @@ impl<'a> Miss<'a> {
                 && flow.is_server(message.from)
                 && !self.spread.is_request(*id)
         });
-        let end = flow.first_step_from(u64::MAX);
+        let end = flow.end();
         let late = self.spread.arrival(node, end);
         lost.iter().for_each(|lost| tracer.show_sending(*lost, Some(change)));
 
-        if let Some(conclusion) = self
-            .held_up(tracer, node, until)
-            .or_else(|| self.acknowledged_early(tracer, node, until))
-        {
+        let situation = Situation::NotArrived { miss: self, node, until, lost };
+        if let Some(conclusion) = first_match(tracer, situation) {
             return Some(conclusion);
-        }
-        if let Some(conclusion) = super::storage::broken_promise(tracer, self.change, until) {
-            return Some(conclusion);
-        }
-        if let Some(conclusion) = lost.and_then(|lost| self.skipped_gap(tracer, lost, until)) {
-            return Some(conclusion);
-        }
-        let is_unanswered = |lost: &MessageId| {
-            flow[*lost].call_number().is_some()
-                && self.writes.iter().any(|visit| visit.calls.contains(lost))
-        };
-        if let Some(lost) = lost.filter(is_unanswered).filter(|_| late.is_none()) {
-            let finding = Finding::NotRetried {
-                node: flow[lost].from,
-                receiver: node,
-                change,
-                has_arrived: false,
-            };
-            return Some(finding.blaming(flow[lost].sent));
         }
         late.iter().for_each(|late| tracer.show_arrival(*late, Some(change)));
         // A node that received the change in time, and failed to store it, was not behind.
@@ -124,6 +105,20 @@ impl<'a> Miss<'a> {
         Some(behind.blaming(until))
     }
 
+    /// A call with which the change was to reach a copy was lost, and the change never got there.
+    pub fn call_not_retried(&self, tracer: &Tracer<'a>, lost: MessageId) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let (node, receiver) = (flow[lost].from, flow[lost].to);
+        let is_call = flow[lost].call_number().is_some()
+            && self.writes.iter().any(|visit| visit.calls.contains(&lost));
+        if !is_call || self.spread.arrival(receiver, flow.end()).is_some() {
+            return None;
+        }
+        let finding =
+            Finding::NotRetried { node, receiver, change: self.change.id, has_arrived: false };
+        Some(finding.blaming(flow[lost].sent))
+    }
+
     /// The last step in which a node was sent the change for its copy, and not only as a request to pass on.
     fn receipt(&self, tracer: &Tracer<'a>, node: NodeIndex, until: StepId) -> Option<StepId> {
         let flow = tracer.flow;
@@ -135,9 +130,9 @@ impl<'a> Miss<'a> {
     }
 
     /// The change reached the copy late, through a node that was stopped for most of the time until the read.
-    fn held_up(
+    pub fn held_up(
         &self,
-        tracer: &mut Tracer<'a>,
+        tracer: &Tracer<'a>,
         copy: NodeIndex,
         until: StepId,
     ) -> Option<Conclusion> {
@@ -152,9 +147,14 @@ impl<'a> Miss<'a> {
         let stop = flow.steps_of(node, ..until).next_back().filter(|step| *step < middle)?;
         let is_paused = flow[stop].trigger == Trigger::Pause;
         (is_paused || flow[stop].trigger == Trigger::Crash).then_some(())?;
-        tracer.show_life(stop);
-        tracer.show_arrival(arrival, Some(self.change.id));
-        Some(Finding::HeldUp { node, change: self.change.id, copy, is_paused }.without_step())
+        let mut steps = tracer.blank();
+        steps.show_life(stop);
+        steps.show_arrival(arrival, Some(self.change.id));
+        Some(
+            Finding::HeldUp { node, change: self.change.id, copy, is_paused }
+                .without_step()
+                .showing(steps),
+        )
     }
 
     /// Whether this node and the one that decided the change both act as the key's owner. The trace does not say which may.
@@ -177,23 +177,17 @@ impl<'a> Miss<'a> {
     }
 
     /// The node that acknowledged the change should have waited for the copy, or lost the change.
-    fn acknowledged_early(
+    pub fn acknowledged_early(
         &self,
-        tracer: &mut Tracer<'a>,
+        tracer: &Tracer<'a>,
         copy: NodeIndex,
         until: StepId,
     ) -> Option<Conclusion> {
         let flow = tracer.flow;
         let decider = self.writes.last()?;
-        if let Some(conclusion) = self.lost_in_takeover(tracer, flow[until].ns) {
-            return Some(conclusion);
-        }
-        let early = Finding::AcknowledgedEarly {
-            node: decider.node,
-            change: self.change.id,
-            copy,
-            role: None,
-        };
+
+        let early =
+            |node| Finding::AcknowledgedEarly { node, change: self.change.id, copy, role: None };
         let healthy = healthy(tracer, self.change);
         let takes_effect = |operation: &Operation| {
             flow.noting(operation.id)
@@ -202,7 +196,7 @@ impl<'a> Miss<'a> {
         let has_no_effect = self.spread.effect().is_none_or(|effect| effect > decider.answered);
 
         if has_no_effect && !allows_lag(tracer) && is_usual(&healthy, takes_effect) {
-            return Some(early.blaming(decider.answered));
+            return Some(early(decider.node).blaming(decider.answered));
         }
         let waits = |operation: &Operation| {
             flow.all_visits(operation).iter().any(|visit| visit.node == copy)
@@ -222,17 +216,12 @@ impl<'a> Miss<'a> {
                 .iter()
                 .find(|visit| visit.calls.iter().any(|call| flow[*call].to == copy));
             let visit = outermost.unwrap_or(decider);
-            tracer.show_answer(self.change, visit);
-            let early = Finding::AcknowledgedEarly {
-                node: visit.node,
-                change: self.change.id,
-                copy,
-                role: None,
-            };
-            return Some(early.blaming(visit.answered));
+            let mut steps = tracer.blank();
+            steps.show_answer(self.change, visit);
+            return Some(early(visit.node).blaming(visit.answered).showing(steps));
         }
         // The change is gone for good if the only node that had it lost it.
-        let end = flow.first_step_from(u64::MAX);
+        let end = flow.end();
         self.spread.arrival(copy, end).is_none().then_some(())?;
         let has_left = self
             .spread
@@ -252,7 +241,7 @@ impl<'a> Miss<'a> {
     }
 
     /// Another node took over the exclusive role of the one that had acknowledged the change, and did not have it.
-    pub fn lost_in_takeover(&self, tracer: &mut Tracer<'a>, until_ns: u64) -> Option<Conclusion> {
+    pub fn lost_in_takeover(&self, tracer: &Tracer<'a>, until_ns: u64) -> Option<Conclusion> {
         let flow = tracer.flow;
         let until = flow.first_step_from(until_ns.saturating_add(1));
         let timeline = flow.timeline;
@@ -281,7 +270,8 @@ impl<'a> Miss<'a> {
             .filter(|step| flow[*step].ns >= successor.since_ns)
             .all(|step| !is_from_elsewhere(step))
             .then_some(())?;
-        tracer.show_takeover(successor, decider.node);
+        let mut steps = tracer.blank();
+        steps.show_takeover(successor, decider.node);
 
         let peers = Vec::from_iter(flow.peers(decider.node));
         let holders =
@@ -289,7 +279,9 @@ impl<'a> Miss<'a> {
         if 2 * holders.count() > peers.len() && !decider.replies.is_empty() {
             let elected = flow.step_of(&timeline.role_record(successor))?;
             let has_it = |step: StepId| self.spread.arrival(flow[step].node, step).is_some();
-            return Some(super::consensus::elected_behind(tracer, elected, successor, has_it));
+            return Some(
+                super::consensus::elected_behind(tracer, elected, successor, has_it).showing(steps),
+            );
         }
         let finding = Finding::AcknowledgedEarly {
             node: decider.node,
@@ -297,13 +289,13 @@ impl<'a> Miss<'a> {
             copy: successor.node,
             role: Some(role.name.clone()),
         };
-        Some(finding.blaming(decider.answered))
+        Some(finding.blaming(decider.answered).showing(steps))
     }
 
     /// A message with the change was lost or overtaken, and its receiver went on with later ones as if nothing were missing.
     pub fn skipped_gap(
         &self,
-        tracer: &mut Tracer<'a>,
+        tracer: &Tracer<'a>,
         missing: MessageId,
         until: StepId,
     ) -> Option<Conclusion> {
@@ -338,7 +330,8 @@ impl<'a> Miss<'a> {
         {
             return None;
         }
-        tracer.show_arrival(step, None);
+        let mut steps = tracer.blank();
+        steps.show_arrival(step, None);
         let finding = Finding::SkippedGap {
             node: message.to,
             sender: message.from,
@@ -350,11 +343,13 @@ impl<'a> Miss<'a> {
         let has_progressed = stored
             .flat_map(|it| &flow[it].facts)
             .any(|fact| is_progress(fact) || matches!(fact, Fact::Delivered { .. }));
-        Some(if has_progressed { finding.blaming(step) } else { finding.without_step() })
+        let conclusion =
+            if has_progressed { finding.blaming(step) } else { finding.without_step() };
+        Some(conclusion.showing(steps))
     }
 
     /// In this step, the node reported a position beyond the change, on a message about a single other one.
-    pub fn jumped_over(&self, tracer: &mut Tracer<'a>, step: StepId) -> Option<Conclusion> {
+    pub fn jumped_over(&self, tracer: &Tracer<'a>, step: StepId) -> Option<Conclusion> {
         let flow = tracer.flow;
         let node = flow[step].node;
         let message = flow[step].message().filter(|it| flow[*it].operations.len() == 1)?;
@@ -368,15 +363,16 @@ impl<'a> Miss<'a> {
         let has_progressed =
             flow[step].facts.iter().any(|fact| matches!(fact, Fact::Replicated { .. }));
         (has_progressed && !has_received).then_some(())?;
-        tracer.include_silence(node, since, step);
-        tracer.show_arrival(step, flow[message].operations.first().copied());
+        let mut steps = tracer.blank();
+        steps.include_silence(node, since, step);
+        steps.show_arrival(step, flow[message].operations.first().copied());
         let finding = Finding::SkippedGap {
             node,
             sender: flow[message].from,
             change: self.change.id,
             has_restarted: false,
         };
-        Some(finding.blaming(step))
+        Some(finding.blaming(step).showing(steps))
     }
 }
 

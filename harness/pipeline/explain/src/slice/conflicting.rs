@@ -4,8 +4,10 @@ use wrack_history::fact::Reported;
 use wrack_history::slice::{Finding, Transfer};
 use wrack_history::{Fact, FactRecord, Operation, Outcome};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::flow::{MessageId, StepId};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::patterns::{Situation, first_match};
+use super::tracer::Tracer;
 use super::{
     consensus, leaders, ordering, overwritten, queues, repeated, storage, unexpected, unfinished,
 };
@@ -64,8 +66,7 @@ pub(super) fn follow<'a>(
             return None;
         }
         (Fact::Effect { .. }, None) if operation.is_some() && operation == other => {
-            half_done(tracer, step, operation?)
-                .or_else(|| failed_too_soon(tracer, step, operation?))
+            follow_unwanted_effect(tracer, step, operation?)
         }
         // Effects that together exceed a limit do not contradict each other.
         (Fact::Effect { .. }, _) if tracer.anomaly.code == "OVER" => return None,
@@ -128,7 +129,7 @@ fn are_rivals(one: &Fact, other: &Fact) -> bool {
 }
 
 /// An operation had an effect in this step, although the rest of it failed or was lost.
-fn half_done<'a>(
+fn follow_unwanted_effect<'a>(
     tracer: &mut Tracer<'a>,
     effect: StepId,
     operation: &'a Operation,
@@ -149,6 +150,16 @@ fn half_done<'a>(
     if operation.is_ok() {
         return unfinished::follow(tracer, Some(operation), None);
     }
+    first_match(tracer, Situation::UnwantedEffect { operation, effect })
+}
+
+/// One call of an operation had an effect in this step, and another one failed.
+pub(super) fn half_done(
+    tracer: &Tracer<'_>,
+    effect: StepId,
+    operation: &Operation,
+) -> Option<Conclusion> {
+    let flow = tracer.flow;
     let done = flow[effect].node;
     let is_request = |it: &MessageId| {
         flow[*it].operations.contains(&operation.id) && flow.is_server(flow[*it].from)
@@ -182,12 +193,13 @@ fn half_done<'a>(
     let has_succeeded =
         flow.noting(operation.id).any(|(step, _)| flow.are_alike(flow[step].node, failed));
     (!has_succeeded).then_some(())?;
-    tracer.show_sending(next, Some(operation.id));
+    let mut steps = tracer.blank();
+    steps.show_sending(next, Some(operation.id));
     let error = flow[next].replies.iter().find(|reply| later.is_none() && flow[**reply].is_error());
-    error.iter().for_each(|error| tracer.show_sending(**error, Some(operation.id)));
+    error.iter().for_each(|error| steps.show_sending(**error, Some(operation.id)));
     let given_up = flow.first_step_from(operation.complete.ns);
-    tracer.include_silence(failed, flow[next].sent, given_up);
-    tracer.show_stop(failed, given_up);
+    steps.include_silence(failed, flow[next].sent, given_up);
+    steps.show_stop(failed, given_up);
     Some(
         Finding::HalfDone {
             node,
@@ -196,13 +208,14 @@ fn half_done<'a>(
             failed,
             was_first: later.is_some(),
         }
-        .without_step(),
+        .without_step()
+        .showing(steps),
     )
 }
 
 /// A node told the client that an operation had failed, and the operation took effect in a later step.
-fn failed_too_soon(
-    tracer: &mut Tracer<'_>,
+pub(super) fn failed_too_soon(
+    tracer: &Tracer<'_>,
     effect: StepId,
     failed: &Operation,
 ) -> Option<Conclusion> {
@@ -213,18 +226,19 @@ fn failed_too_soon(
     if effect <= decider.answered {
         return None;
     }
-    tracer.show_answer(failed, &decider);
+    let mut steps = tracer.blank();
+    steps.show_answer(failed, &decider);
     let finding = Finding::FailedTooSoon {
         node: decider.node,
         operation: failed.id,
         applier: flow[effect].node,
     };
     // Either the node could not know the outcome yet, or another node ignored its decision.
-    Some(finding.without_step())
+    Some(finding.without_step().showing(steps))
 }
 
 /// A node reported in this step that it relies on its role, which another node had taken.
-fn answered_in_role(tracer: &mut Tracer<'_>, step: StepId) -> Option<Conclusion> {
+fn answered_in_role(tracer: &Tracer<'_>, step: StepId) -> Option<Conclusion> {
     let flow = tracer.flow;
     flow[step].sent.iter().find_map(|reply| {
         let operation = tracer.operation(*flow[flow[*reply].call?].operations.first()?)?;
@@ -260,17 +274,13 @@ fn overtaken(tracer: &mut Tracer<'_>, step: StepId) -> Option<Transfer> {
 
 /// A store accepted a write that was based on an outdated version.
 fn lost_update(
-    tracer: &mut Tracer<'_>,
+    tracer: &Tracer<'_>,
     step: StepId,
     update: &Operation,
     changed: Option<StepId>,
     change: Option<&Operation>,
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
-    let store = flow[step].node;
-    let is_write = |it: &MessageId| {
-        flow[*it].to == store && flow[*it].arrival().is_some_and(|arrival| arrival <= step)
-    };
-    let write = flow.carrying(update.id).rfind(is_write)?;
+    let write = flow.delivery(update.id, flow[step].node, step)?;
     overwritten::blind_write(tracer, write, changed.unwrap_or(step), change.map(|change| change.id))
 }

@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, FactRecord, NodeIndex};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::flow::{Flow, StepId, Trigger};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 use crate::narrator::Role;
 
 pub(super) fn follow(
-    tracer: &mut Tracer<'_>,
+    tracer: &Tracer<'_>,
     record: &FactRecord,
     step: StepId,
     earlier: Option<(&FactRecord, StepId)>,
@@ -33,15 +34,16 @@ pub(super) fn follow(
     }
     let Fact::Committed { index, .. } = earlier.fact else { return None };
     let commit = first_commit(flow, index).unwrap_or(earlier_step);
+    let mut steps = tracer.blank();
     if let Some(conclusion) = unsafe_commit(tracer, commit) {
         if let Some(successor) = flow.timeline.exclusive_role(record.node, record.ns) {
-            tracer.show_takeover(successor, flow[commit].node);
+            steps.show_takeover(successor, flow[commit].node);
         }
-        return Some(conclusion);
+        return Some(conclusion.showing(steps));
     }
     matches!(record.fact, Fact::Role { .. }).then_some(())?;
     let successor = flow.timeline.exclusive_role(record.node, record.ns)?;
-    tracer.show_takeover(successor, flow[commit].node);
+    steps.show_takeover(successor, flow[commit].node);
     // A restart reports again what the log still has.
     let has_entry = |vote: StepId| {
         let facts = flow.facts_of(flow[vote].node, ..vote).rev().map(|(_, fact)| fact);
@@ -51,16 +53,16 @@ pub(super) fn follow(
     let [old, new] = [commit, step].map(|step| members(flow, step));
     if old.1 != new.1 && first_vote(flow, step, successor, has_entry).is_none() {
         for (step, fact) in [old.0, new.0].into_iter().flatten() {
-            tracer.show_fact(step, fact);
+            steps.show_fact(step, fact);
         }
         let finding = Finding::DisjointMajorities { node: flow[commit].node, rival: record.node };
-        return Some(finding.without_step());
+        return Some(finding.without_step().showing(steps));
     }
-    Some(elected_behind(tracer, step, successor, has_entry))
+    Some(elected_behind(tracer, step, successor, has_entry).showing(steps))
 }
 
 /// A node took its role in this step, although no majority had reported a vote for it.
-fn elected_by_too_few(tracer: &mut Tracer<'_>, elected: StepId) -> Option<Conclusion> {
+fn elected_by_too_few(tracer: &Tracer<'_>, elected: StepId) -> Option<Conclusion> {
     let flow = tracer.flow;
     let (node, ns) = (flow[elected].node, flow[elected].ns);
     let role = flow.timeline.exclusive_role(node, ns)?;
@@ -71,19 +73,20 @@ fn elected_by_too_few(tracer: &mut Tracer<'_>, elected: StepId) -> Option<Conclu
     let votes = BTreeSet::from_iter(voters.chain([node])).len();
     let (_, members) = members(flow, elected);
     (2 * votes <= members.len()).then_some(())?;
-    tracer.show_arrival(flow.begun_by(elected), None);
+    let mut steps = tracer.blank();
+    steps.show_arrival(flow.begun_by(elected), None);
     let finding = Finding::ElectedByTooFew {
         node,
         role: role.name.clone(),
         votes: votes as u32,
         members: members.len() as u32,
     };
-    Some(finding.blaming(elected))
+    Some(finding.blaming(elected).showing(steps))
 }
 
 /// A follower reported in this step that its log differs from the `leader`'s log, just after it accepted the leader's message.
 fn appended_to_other_log(
-    tracer: &mut Tracer<'_>,
+    tracer: &Tracer<'_>,
     step: StepId,
     leader: NodeIndex,
     index: u64,
@@ -96,8 +99,9 @@ fn appended_to_other_log(
     let has_restarted =
         flow.first(Trigger::Boot, leader, flow.between(role.since_ns, flow[step].ns)).is_some();
     (flow[message].from == leader && node != leader && !has_restarted).then_some(())?;
-    tracer.show_arrival(step, None);
-    Some(Finding::LogsDiffer { node, leader, index }.blaming(step))
+    let mut steps = tracer.blank();
+    steps.show_arrival(step, None);
+    Some(Finding::LogsDiffer { node, leader, index }.blaming(step).showing(steps))
 }
 
 /// The first vote of another node for the winner of an election, among those that are wanted.
@@ -114,7 +118,7 @@ fn first_vote(
 
 /// A node won an election although it lacked what a majority had. A voter that had it should have refused.
 pub(super) fn elected_behind(
-    tracer: &mut Tracer<'_>,
+    tracer: &Tracer<'_>,
     elected: StepId,
     role: Role<'_>,
     has_it: impl Fn(StepId) -> bool,
@@ -125,9 +129,10 @@ pub(super) fn elected_behind(
         return finding.unverified();
     };
     let (asked, _) = flow.prompted_by(vote).unzip();
-    asked.iter().for_each(|asked| tracer.show_arrival(*asked, None));
-    tracer.show_fact(vote, &Fact::Voted { term: role.epoch, candidate: role.node });
-    finding.blaming(asked.unwrap_or(vote))
+    let mut steps = tracer.blank();
+    asked.iter().for_each(|asked| steps.show_arrival(*asked, None));
+    steps.show_fact(vote, &Fact::Voted { term: role.epoch, candidate: role.node });
+    finding.blaming(asked.unwrap_or(vote)).showing(steps)
 }
 
 /// The step in which the first node considered the entry at this index committed.
@@ -137,7 +142,7 @@ fn first_commit(flow: &Flow<'_>, wanted: u64) -> Option<StepId> {
 }
 
 /// Checks the commit that a leader made in a step against the rules of Raft.
-fn unsafe_commit(tracer: &mut Tracer<'_>, step: StepId) -> Option<Conclusion> {
+fn unsafe_commit(tracer: &Tracer<'_>, step: StepId) -> Option<Conclusion> {
     let flow = tracer.flow;
     let (node, ns) = (flow[step].node, flow[step].ns);
     let leader = flow.timeline.exclusive_role(node, ns)?;
@@ -156,6 +161,7 @@ fn unsafe_commit(tracer: &mut Tracer<'_>, step: StepId) -> Option<Conclusion> {
     let holders =
         BTreeSet::from_iter(before.iter().filter(|it| it.fact == entry.fact).map(|it| it.node));
     let (_, members) = members(flow, step);
+    let mut steps = tracer.blank();
     let finding = if 2 * holders.len() <= members.len() {
         Finding::CommittedAlone {
             node,
@@ -164,14 +170,14 @@ fn unsafe_commit(tracer: &mut Tracer<'_>, step: StepId) -> Option<Conclusion> {
             members: members.len() as u32,
         }
     } else if term < leader.epoch {
-        tracer.show_record(&flow.timeline.role_record(leader));
+        steps.show_record(&flow.timeline.role_record(leader));
         Finding::CommittedOldTerm { node, index }
     } else {
         return None;
     };
-    tracer.show_record(entry);
-    tracer.show_fact(step, commit);
-    Some(finding.blaming(step))
+    steps.show_record(entry);
+    steps.show_fact(step, commit);
+    Some(finding.blaming(step).showing(steps))
 }
 
 /// The nodes that a node counted as members in a step, with its report. Without one, they are all nodes like it.

@@ -160,6 +160,11 @@ impl<'a> Flow<'a> {
         StepId(self.steps.partition_point(|step| step.ns < ns))
     }
 
+    /// The bound after the last step.
+    pub fn end(&self) -> StepId {
+        self.first_step_from(u64::MAX)
+    }
+
     /// The steps between two times, including both.
     pub fn between(&self, from_ns: u64, to_ns: u64) -> Range<StepId> {
         self.first_step_from(from_ns)..self.first_step_from(to_ns.saturating_add(1))
@@ -218,6 +223,13 @@ impl<'a> Flow<'a> {
     pub fn carrying(&self, operation: u64) -> impl DoubleEndedIterator<Item = MessageId> + Clone {
         let messages = self.carrying_anywhere(operation);
         messages.filter(|it| self.is_related(self[*it].from) && self.is_related(self[*it].to))
+    }
+
+    /// The last message with the tag of an operation that had reached a node by a step.
+    pub fn delivery(&self, operation: u64, node: NodeIndex, until: StepId) -> Option<MessageId> {
+        self.carrying(operation).rfind(|it| {
+            self[*it].to == node && self[*it].arrival().is_some_and(|step| step <= until)
+        })
     }
 
     /// All messages that carry the tag of an operation.

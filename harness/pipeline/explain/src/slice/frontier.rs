@@ -6,9 +6,10 @@
 use wrack_history::slice::Finding;
 use wrack_history::{NodeIndex, Operation};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::flow::{MessageId, StepId};
 use super::spread::Spread;
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 
 /// A change that is missing.
 #[derive(Clone, Copy)]
@@ -26,7 +27,7 @@ pub(super) fn follow<'a>(tracer: &mut Tracer<'a>, missing: Missing<'a>) -> Optio
     if !flow.follows(change, missing.step.map_or(u64::MAX, |step| flow[step].ns)) {
         return None;
     }
-    let until = missing.step.unwrap_or(flow.first_step_from(u64::MAX));
+    let until = missing.step.unwrap_or(flow.end());
     let spread = Spread::new(flow, change);
     // A gateway sees the change pass, and keeps no copy.
     let mut gateways = flow.visits(change);
@@ -68,10 +69,7 @@ pub(super) fn follow<'a>(tracer: &mut Tracer<'a>, missing: Missing<'a>) -> Optio
     }
     // The step names another change that did get through.
     let other = flow[message].operations.last().copied();
-    match flow[message].arrival() {
-        Some(arrival) => tracer.show_arrival(arrival, other),
-        None => tracer.show_sending(message, other),
-    }
+    tracer.show_message(message, other);
     let finding =
         Finding::Stopped { node: flow[message].from, change: change.id, next: flow[message].to };
     Some(finding.unverified())

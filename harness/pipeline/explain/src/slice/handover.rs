@@ -4,18 +4,19 @@ use wrack_history::Operation;
 use wrack_history::duration::SECOND;
 use wrack_history::slice::Finding;
 
+use super::conclusion::{Conclude, Conclusion};
 use super::content::has_entry;
 use super::flow::{MessageId, StepId};
 use super::missed::Miss;
 use super::spread::stored_value;
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 
 /// How many of the store's replies around a takeover are searched for the copy.
 const REPLIES_MAX: usize = 50;
 
 impl<'a> Miss<'a> {
     /// A node took over after a store had confirmed the change, and nothing that the store sent to it contained the change.
-    pub fn loaded_without(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+    pub fn loaded_without(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let source = self.reads.last()?;
         let (node, until) = (source.node, source.answered);
@@ -38,9 +39,14 @@ impl<'a> Miss<'a> {
             flow.first_step_from(role.since_ns.saturating_sub(SECOND)).max(decider.answered);
         let replies = flow.inbox(node, since..until).filter(|(_, it)| flow[*it].from == store);
         let (loaded, reply) = replies.take(REPLIES_MAX).find(is_load)?;
-        tracer.show_takeover(role, decider.node);
-        tracer.show_sending(reply, None);
-        tracer.show_arrival(loaded, None);
-        Some(Finding::LoadedWithout { node, store, change: self.change.id }.without_step())
+        let mut steps = tracer.blank();
+        steps.show_takeover(role, decider.node);
+        steps.show_sending(reply, None);
+        steps.show_arrival(loaded, None);
+        Some(
+            Finding::LoadedWithout { node, store, change: self.change.id }
+                .without_step()
+                .showing(steps),
+        )
     }
 }

@@ -3,15 +3,16 @@
 use wrack_history::slice::Finding;
 use wrack_history::{NodeIndex, Operation};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::content::has_epoch;
 use super::flow::StepId;
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 use super::visit::Visit;
 use crate::narrator::Role;
 
 /// Checks whether the node of a visit had been replaced in its role when it answered.
 pub(super) fn deposed(
-    tracer: &mut Tracer<'_>,
+    tracer: &Tracer<'_>,
     operation: &Operation,
     visit: &Visit,
 ) -> Option<Conclusion> {
@@ -19,11 +20,12 @@ pub(super) fn deposed(
     let (node, ns) = (visit.node, flow[visit.answered].ns);
     let role = flow.timeline.exclusive_role(node, ns)?;
     let successor = flow.timeline.successor(role, ns)?;
-    tracer.show_answer(operation, visit);
+    let mut steps = tracer.blank();
+    steps.show_answer(operation, visit);
     if successor.epoch == role.epoch {
-        return shared_epoch(tracer, successor, node);
+        return Some(shared_epoch(tracer, successor, node)?.showing(steps));
     }
-    tracer.show_takeover(successor, node);
+    steps.show_takeover(successor, node);
     let finding = Finding::Deposed {
         node,
         role: role.name.clone(),
@@ -33,21 +35,21 @@ pub(super) fn deposed(
         has_wrong_clock: flow.timeline.has_wrong_clock(node, ns),
     };
     let Some(reply) = visit.replies.last().map(|reply| &flow[*reply]) else {
-        return Some(finding.blaming(visit.answered));
+        return Some(finding.blaming(visit.answered).showing(steps));
     };
     let call = reply.call?;
     let taken = flow.first_step_from(successor.since_ns);
     let asked = flow[call].arrival()?;
     // What a store or a majority accepted before the takeover was still legal.
     if asked < taken || flow.are_alike(node, reply.from) {
-        return Some(finding.unverified());
+        return Some(finding.unverified().showing(steps));
     }
-    tracer.show_sending(call, Some(operation.id));
+    steps.show_sending(call, Some(operation.id));
     if !has_epoch(flow[call].term(), role.epoch) {
-        return Some(finding.blaming(flow[call].sent));
+        return Some(finding.blaming(flow[call].sent).showing(steps));
     }
-    let has_restarted = tracer.show_restart(reply.from, taken, asked).is_some();
-    tracer.show_arrival(asked, Some(operation.id));
+    let has_restarted = steps.show_restart(reply.from, taken, asked).is_some();
+    steps.show_arrival(asked, Some(operation.id));
     Some(
         Finding::NotFenced {
             node: reply.from,
@@ -55,18 +57,20 @@ pub(super) fn deposed(
             successor: successor.node,
             has_restarted,
         }
-        .blaming(asked),
+        .blaming(asked)
+        .showing(steps),
     )
 }
 
 /// A node took an exclusive role in the epoch in which the `rival` had it.
 pub(super) fn shared_epoch(
-    tracer: &mut Tracer<'_>,
+    tracer: &Tracer<'_>,
     role: Role<'_>,
     rival: NodeIndex,
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
-    tracer.show_takeover(role, rival);
+    let mut steps = tracer.blank();
+    steps.show_takeover(role, rival);
     let taken = flow.step_of(&flow.timeline.role_record(role))?;
     let finding = Finding::SharedEpoch { node: role.node, role: role.name.clone(), rival };
     // If the node used its epoch before it took the role, it had got that epoch from a service.
@@ -80,7 +84,7 @@ pub(super) fn shared_epoch(
         earlier.rfind(|it| flow.is_server(flow[*it].from) && flow[*it].from != flow[last].to)
     });
     let Some(grant) = grant.filter(|it| !flow.are_alike(flow[*it].from, role.node)) else {
-        return Some(finding.blaming(taken));
+        return Some(finding.blaming(taken).showing(steps));
     };
     // A grant from before the rival took the role cannot have been the mistake.
     let rival_ns = flow
@@ -89,29 +93,30 @@ pub(super) fn shared_epoch(
         .rfind(|it| it.node == rival)
         .map(|it| it.since_ns);
     if Some(flow.sent_ns(grant)) <= rival_ns {
-        return Some(finding.without_step());
+        return Some(finding.without_step().showing(steps));
     }
-    tracer.show_sending(grant, None);
-    Some(finding.blaming(flow[grant].sent))
+    steps.show_sending(grant, None);
+    Some(finding.blaming(flow[grant].sent).showing(steps))
 }
 
 /// A store accepted a write from the `former` holder of a role, after one from its successor.
 pub(super) fn not_fenced(
-    tracer: &mut Tracer<'_>,
+    tracer: &Tracer<'_>,
     [first, step]: [StepId; 2],
     [former, successor]: [NodeIndex; 2],
 ) -> Conclusion {
     let flow = tracer.flow;
     let node = flow[step].node;
+    let mut steps = tracer.blank();
     let mut takeovers = flow.timeline.takeovers(0..=flow[first].ns);
     if let Some(role) = takeovers.rfind(|role| role.node == successor) {
-        tracer.show_takeover(role, former);
+        steps.show_takeover(role, former);
     }
-    let has_restarted = tracer.show_restart(node, first, step).is_some();
+    let has_restarted = steps.show_restart(node, first, step).is_some();
     let write = flow.inbox(node, ..=step).rfind(|(_, message)| flow[*message].from == former);
     let arrival = write.filter(|_| node != former).map_or(step, |(arrival, _)| arrival);
-    tracer.show_arrival(arrival, None);
+    steps.show_arrival(arrival, None);
     // A write that had to wait for the successor's write was still legal when it arrived.
     let decided = if arrival < first { step } else { arrival };
-    Finding::NotFenced { node, former, successor, has_restarted }.blaming(decided)
+    Finding::NotFenced { node, former, successor, has_restarted }.blaming(decided).showing(steps)
 }

@@ -2,9 +2,10 @@
 
 use wrack_history::{Fact, Operation, Value};
 
-use super::flow::{MessageId, StepId};
+use super::conclusion::Conclusion;
+use super::flow::StepId;
 use super::overwritten::blind_write;
-use super::tracer::{Conclusion, Tracer};
+use super::tracer::Tracer;
 
 /// A change that took effect.
 #[derive(Clone, Copy)]
@@ -37,7 +38,7 @@ impl Version<'_> {
 }
 
 /// Finds the first update before an answer that did not continue the value before it, and the read that it relied on.
-pub(super) fn follow<'a>(tracer: &mut Tracer<'a>, answer: &'a Operation) -> Option<Conclusion> {
+pub(super) fn follow<'a>(tracer: &Tracer<'a>, answer: &'a Operation) -> Option<Conclusion> {
     let flow = tracer.flow;
     let source = flow.visits(answer).pop()?;
     let version = |(step, fact): (StepId, &'a Fact)| {
@@ -53,16 +54,13 @@ pub(super) fn follow<'a>(tracer: &mut Tracer<'a>, answer: &'a Operation) -> Opti
     };
     let mut pairs = versions.windows(2).map(|pair| (pair[0], pair[1]));
     let (before, wrong) = pairs.find(|(before, next)| next.skips(before) && matters(next))?;
-    let is_write = |message: &MessageId| {
-        let message = &flow[*message];
-        message.to == source.node && message.arrival().is_some_and(|step| step <= wrong.step)
-    };
-    let write = flow.carrying(wrong.change.id).rfind(is_write)?;
+    let write = flow.delivery(wrong.change.id, source.node, wrong.step)?;
     let conclusion = blind_write(tracer, write, before.step, Some(before.change.id))?;
-    tracer.show_answer(answer, &source);
+    let mut steps = tracer.blank();
+    steps.show_answer(answer, &source);
     for version in [before, wrong] {
-        tracer.show_fact(version.step, version.fact);
-        tracer.include_operation(version.change, wrong.step);
+        steps.show_fact(version.step, version.fact);
+        steps.include_operation(version.change, wrong.step);
     }
-    Some(conclusion)
+    Some(conclusion.showing(steps))
 }

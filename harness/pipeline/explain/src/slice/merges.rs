@@ -6,8 +6,9 @@ use wrack_history::fact::UpdateName;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation, SmolStr, Value};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::flow::{Flow, StepId};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 use crate::narrator::{Timeline, named, time_of};
 use wrack_history::slice::Finding;
 
@@ -17,7 +18,7 @@ const RECENT_MAX: usize = 50;
 const RESENT_NS: u64 = 200 * wrack_history::duration::MILLISECOND;
 
 /// A replica's value is not what its updates add up to, or depends on their order. `None` if the key has no merges.
-pub(super) fn follow(tracer: &mut Tracer<'_>) -> Option<Conclusion> {
+pub(super) fn follow(tracer: &Tracer<'_>) -> Option<Conclusion> {
     let (flow, anomaly) = (tracer.flow, tracer.anomaly);
     if !matches!(anomaly.code.as_str(), "SEC" | "CRDT" | "CONV") {
         return None;
@@ -48,22 +49,25 @@ pub(super) fn follow(tracer: &mut Tracer<'_>) -> Option<Conclusion> {
         .all(|update| update.origin == node && object.arrival_ns(node, *update) == Some(merge.ns));
     let is_in_doubt =
         is_own || object.has_lost_updates() || object.may_be_senders_fault(flow, merge, &flaw);
+    let mut steps = tracer.blank();
     let finding = match flaw {
         Flaw::Revived(remove) => {
-            object.show_update(tracer, remove.origin, remove);
+            object.show_update(&mut steps, remove.origin, remove);
             let element = object.operation(remove)?.argument.clone();
             Finding::Revived { node, element, remove: remove.operation }
         }
         Flaw::Sum { found, expected } => {
             let repeated = object.counted_twice(merge, found.saturating_sub(expected));
-            repeated.iter().for_each(|update| object.show_update(tracer, node, *update));
+            repeated.iter().for_each(|update| object.show_update(&mut steps, node, *update));
             Finding::Miscounted { node, found, expected, repeated: repeated.map(|it| it.operation) }
         }
     };
-    let step = show_merge(tracer, merge)?;
+    let step = show_merge(&mut steps, merge)?;
     // The value may include updates that the replica has not reported, and then the merge was right.
     let is_surplus = matches!(finding, Finding::Miscounted { found, expected, repeated: None, .. } if found > expected);
-    Some(if is_surplus || is_in_doubt { finding.unverified() } else { finding.blaming(step) })
+    let conclusion =
+        if is_surplus || is_in_doubt { finding.unverified() } else { finding.blaming(step) };
+    Some(conclusion.showing(steps))
 }
 
 /// Shows a merge with the message that brought its updates, and returns the step in which the replica made it.
@@ -265,7 +269,7 @@ impl<'a> Object<'a> {
     }
 
     /// Two replicas with different values applied concurrent updates in opposite orders.
-    fn reordered(&self, tracer: &mut Tracer<'_>, nodes: &[NodeIndex]) -> Option<Conclusion> {
+    fn reordered(&self, tracer: &Tracer<'_>, nodes: &[NodeIndex]) -> Option<Conclusion> {
         let &[one, other] = nodes else { return None };
         // Only different states after the same updates show that the order mattered.
         let has_diverged = tracer.anomaly.code == "SEC" || {
@@ -288,8 +292,9 @@ impl<'a> Object<'a> {
             first.function == second.function || first.argument == second.argument
         });
         let ((early, _), (late, _)) = conflicting.or_else(|| swapped.next())?;
+        let mut steps = tracer.blank();
         for (node, update) in [(other, early), (other, late), (one, late), (one, early)] {
-            self.show_update(tracer, node, update);
+            self.show_update(&mut steps, node, update);
         }
         // The replicas had the same updates only after the last of these merges.
         let merges = [self.first_merge(other, late)?, self.first_merge(one, early)?];
@@ -297,6 +302,6 @@ impl<'a> Object<'a> {
         let rival = if last.node == one { other } else { one };
         let updates = [early.operation, late.operation];
         let finding = Finding::OrderDependent { node: last.node, rival, updates };
-        Some(finding.blaming(show_merge(tracer, last)?))
+        Some(finding.blaming(show_merge(&mut steps, last)?).showing(steps))
     }
 }

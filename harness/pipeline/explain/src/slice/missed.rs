@@ -4,12 +4,13 @@ use wrack_history::slice::Finding;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation};
 
 use super::behind::{healthy, is_usual};
+use super::conclusion::{Conclude, Conclusion};
 use super::content::{has_instructions, has_value, names_key};
-use super::flow::{MessageId, StepId, Trigger};
+use super::flow::{Flow, MessageId, StepId};
 use super::frontier::Missing;
-use super::patterns::{LOST_ELSEWHERE, WRONGLY_SERVED, first_match};
-use super::spread::{Spread, stored_value};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::patterns::{Situation, first_match};
+use super::spread::{Spread, has_value_of};
+use super::tracer::Tracer;
 use super::unfinished::SOON_NS;
 use super::visit::Visit;
 
@@ -62,12 +63,18 @@ pub(super) fn follow<'a>(
     if !flow.follows(change, read.complete.ns) {
         return None;
     }
-    if let Some(conclusion) = first_match(WRONGLY_SERVED, tracer, &miss) {
+    if let Some(conclusion) = first_match(tracer, Situation::Missed(&miss)) {
         return Some(conclusion);
     }
-    let has_copy = !miss.has_no_copy(tracer, &source);
-    let conclusion = has_copy.then(|| miss.why_absent(tracer, source.node, source.answered, 0));
-    Conclusion::best(conclusion.flatten(), || first_match(LOST_ELSEWHERE, tracer, &miss))
+    let conclusion = if miss.has_no_copy(tracer, &source) {
+        None
+    } else {
+        miss.why_absent(tracer, source.node, source.answered, 0)
+    };
+    if conclusion.as_ref().is_some_and(|conclusion| conclusion.is_cause) {
+        return conclusion;
+    }
+    first_match(tracer, Situation::LostElsewhere(&miss)).or(conclusion)
 }
 
 /// The step in which a read's key was looked up: at its source, or at a store that the source asked for that key.
@@ -92,7 +99,10 @@ pub(super) fn follow_loss<'a>(
     let miss = Miss::new(tracer, change, step);
     tracer.missing = Some(Missing { change, step: Some(step), older: None });
     tracer.flow.follows(change, report.ns).then_some(())?;
-    miss.deposed(tracer).or_else(|| miss.why_absent(tracer, report.node, step, 0))
+    if let Some(conclusion) = first_match(tracer, Situation::Missed(&miss)) {
+        return Some(conclusion);
+    }
+    miss.why_absent(tracer, report.node, step, 0)
 }
 
 /// The change that an earlier read showed, and that the later one lacks.
@@ -101,17 +111,13 @@ pub(super) fn shown_change<'a>(
     earlier: &Operation,
     later: &Operation,
 ) -> Option<&'a Operation> {
-    let contains = |read: &Operation, change: &Operation| {
-        let value = stored_value(change);
-        read.result == *value || read.result.as_list().is_some_and(|all| all.contains(value))
-    };
     let mut changes = tracer.flow.timeline.run.history.operations.iter();
     changes.rfind(|change| {
         change.key == earlier.key
             && !tracer.only_reads(change)
             && change.invoke < earlier.complete
-            && contains(earlier, change)
-            && !contains(later, change)
+            && has_value_of(earlier, change)
+            && !has_value_of(later, change)
     })
 }
 
@@ -144,8 +150,7 @@ fn missing_increment<'a>(
             && spread.arrival(source.node, source.answered).is_none()
     };
     // An increment that never took effect is missing everywhere.
-    let has_effect =
-        |it: &Operation| flow.noting(it.id).any(|(_, fact)| matches!(fact, Fact::Effect { .. }));
+    let has_effect = |it: &Operation| flow.first_effect(it.id).is_some();
     let reports_effects = latest.iter().any(|it| has_effect(it));
     let is_void =
         |it: &&Operation| reports_effects && !has_effect(it) && flow.follows(it, u64::MAX);
@@ -173,7 +178,7 @@ impl<'a> Miss<'a> {
     }
 
     /// A node that had been replaced in its exclusive role answered the read or acknowledged the change.
-    pub fn deposed(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+    pub fn deposed(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let read = self.read.zip(self.reads.last());
         // A former leader may pass a read on, as long as the answer comes from elsewhere.
         let reads = read.into_iter().filter(|(read, _)| tracer.only_reads(read));
@@ -214,42 +219,40 @@ impl<'a> Miss<'a> {
         until: StepId,
         depth: usize,
     ) -> Option<Conclusion> {
-        if let Some(conclusion) =
-            self.never_applied(tracer).or_else(|| self.acknowledged_in_vain(tracer))
-        {
+        let flow = tracer.flow;
+        if let Some(conclusion) = first_match(tracer, Situation::Absent(self)) {
             return Some(conclusion);
         }
-        let source = self.reads.last().filter(|source| source.answered == until);
-        let is_quorum = source
-            .is_some_and(|source| source.is_quorum(tracer.flow) && !source.replies.is_empty());
-        let has_heard = source
-            .is_some_and(|source| source.replies.iter().any(|it| self.spread.has_value_in(*it)));
-
-        if !is_quorum && let Some(conclusion) = self.follow_old_value(tracer, node, until, depth) {
-            return Some(conclusion);
-        }
-        if let Some(source) = source.filter(|_| is_quorum)
-            && let Some(conclusion) = self.written_to_too_few(tracer, source)
-        {
-            return Some(conclusion);
+        let quorum = self.quorum_read(flow, until);
+        let conclusion = match quorum {
+            Some(source) => self.written_to_too_few(tracer, source),
+            None => self.follow_old_value(tracer, node, until, depth),
+        };
+        if conclusion.is_some() {
+            return conclusion;
         }
         // A write that the disk refused has left nothing behind.
-        let is_stored = |step: &StepId| tracer.flow[*step].failed_in.is_none();
+        let is_stored = |step: &StepId| flow[*step].failed_in.is_none();
         let Some(first) = self.spread.arrivals(node, until).find(is_stored) else {
-            let has_failed = self.spread.arrival(node, until).is_some();
-            let ignored = has_failed.then(|| super::storage::follow(tracer, self.change)).flatten();
-            let ignored = ignored.filter(Conclusion::is_broken_promise);
-            return ignored.or_else(|| self.why_behind(tracer, node, until));
+            if self.spread.arrival(node, until).is_some()
+                && let Some(conclusion) = super::storage::follow(tracer, self.change)
+                && conclusion.is_broken_promise()
+            {
+                return Some(conclusion);
+            }
+            return self.why_behind(tracer, node, until);
         };
-        let lost = self.lost_in_crash(tracer, node, until);
+        if let Some(crash) = self.crash_after_confirming(tracer, node, until) {
+            tracer.show_life(crash.step);
+        }
         if let Some(conclusion) =
-            lost.or_else(|| self.lost_in_takeover(tracer, tracer.flow[until].ns))
+            first_match(tracer, Situation::Arrived { miss: self, node, until })
         {
             return Some(conclusion);
         }
         // A copy that promised nothing may start again from an older state. It is then as far behind as one that never had the change.
         let last = self.spread.arrivals(node, until).next_back()?;
-        if !is_quorum
+        if quorum.is_none()
             && self.writes.iter().all(|visit| visit.node != node)
             && let Some(boot) = tracer.show_restart(node, last, until)
         {
@@ -259,48 +262,62 @@ impl<'a> Miss<'a> {
                 return Some(conclusion);
             }
         }
-        if !is_quorum && let Some(conclusion) = self.reloading(tracer, node, until) {
-            return Some(conclusion);
-        }
         let first = self.spread.surviving_arrival(node, until).unwrap_or(first);
         if let Some(conclusion) =
-            self.jumped_over(tracer, first).or_else(|| self.lost_to_rival(tracer, node, until))
+            first_match(tracer, Situation::Undone { miss: self, node, first, until })
         {
             return Some(conclusion);
         }
-        let carrier = tracer.flow[first].message();
+        self.why_ignored(tracer, first, last, until)
+    }
+
+    /// The source of the read, if it answered in this step with the combined replies of its peers.
+    pub fn quorum_read(&self, flow: &Flow<'_>, until: StepId) -> Option<&Visit> {
+        self.reads.last().filter(|source| {
+            source.answered == until && source.is_quorum(flow) && !source.replies.is_empty()
+        })
+    }
+
+    /// Explains why a node lacked the change in the step `until`, although it had received it in the steps `first` and `last`.
+    fn why_ignored(
+        &self,
+        tracer: &mut Tracer<'a>,
+        first: StepId,
+        last: StepId,
+        until: StepId,
+    ) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let node = flow[first].node;
+        let carrier = flow[first].message();
         tracer.show_arrival(
             first,
             carrier.filter(|it| self.spread.is_in(*it)).map(|_| self.change.id),
         );
-        if let Some(conclusion) =
-            self.wrong_clock(tracer).or_else(|| self.skipped_gap(tracer, carrier?, first))
-        {
+        if let Some(conclusion) = first_match(tracer, Situation::Ignored { miss: self, first }) {
             return Some(conclusion);
         }
-        let source = source?;
+        let source = self.reads.last().filter(|source| source.answered == until)?;
         let finding = Finding::Ignored { node, change: self.change.id };
-        // A cache that has been told of a change and still has the old value was kept from dropping it, or was filled with it again.
         if self.read.is_some_and(|read| tracer.is_cached(read, source)) {
-            let dropped = self.invalidation_dropped(tracer, last);
-            let cause = dropped.or_else(|| self.announced_early(tracer, first));
+            let cause = first_match(tracer, Situation::StillCached { miss: self, first, last });
             return Some(cause.unwrap_or(finding.unverified()));
         }
         // A node that was asked to decide the change may have refused, or answered too late.
         let was_asked = self.writes.last().is_some_and(|decider| {
-            carrier.is_some_and(|it| {
-                decider.calls.contains(&it) && tracer.flow[it].call_number().is_some()
-            }) && !decider.consulted(tracer.flow).contains(&node)
+            carrier
+                .is_some_and(|it| decider.calls.contains(&it) && flow[it].call_number().is_some())
+                && !decider.consulted(flow).contains(&node)
         });
-        if has_instructions(tracer.flow[source.request].term())
+        if has_instructions(flow[source.request].term())
             || self.has_two_owners(tracer, node)
             || was_asked
         {
             return Some(finding.unverified());
         }
-        let is_leader = tracer.flow.timeline.exclusive_role(node, tracer.flow[until].ns).is_some();
+        let is_leader = flow.timeline.exclusive_role(node, flow[until].ns).is_some();
         // The answer may rest on what other nodes said, unless they said what the answer lacks.
-        let was_told = !is_quorum && has_heard;
+        let is_quorum = self.quorum_read(flow, until).is_some();
+        let was_told = !is_quorum && source.replies.iter().any(|it| self.spread.has_value_in(*it));
         (source.replies.is_empty() || was_told || is_leader && is_quorum).then_some(())?;
         // If the node had applied the change, something that the trace does not show may have replaced it since.
         let is_applied = |(_, fact): (_, &Fact)| match fact {
@@ -311,9 +328,8 @@ impl<'a> Miss<'a> {
             }
             _ => false,
         };
-        let was_applied = tracer.flow.facts_of(node, first..=until).any(is_applied);
+        let was_applied = flow.facts_of(node, first..=until).any(is_applied);
         // A store that reports its effects may have had a reason to refuse a change that another node has acknowledged.
-        let flow = tracer.flow;
         let may_have_refused =
             flow.facts_of(node, ..).any(|(_, fact)| matches!(fact, Fact::Effect { .. }))
                 && self.writes.last().is_some_and(|visit| !flow.are_alike(visit.node, node));
@@ -325,30 +341,26 @@ impl<'a> Miss<'a> {
     }
 
     /// The change was acknowledged and never took effect, although other changes do so at a node behind the one that answers.
-    fn never_applied(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+    pub fn never_applied(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let decider = self
             .writes
             .last()
             .filter(|_| self.spread.effect().is_none() && flow.follows(self.change, u64::MAX))?;
         let healthy = healthy(tracer, self.change);
-        let store = |change: &Operation| {
-            let mut facts = flow.noting(change.id);
-            facts
-                .find(|(_, fact)| matches!(fact, Fact::Effect { .. }))
-                .map(|(step, _)| flow[step].node)
-        };
+        let store = |change: &Operation| flow.first_effect(change.id).map(|step| flow[step].node);
         let copy = healthy
             .iter()
             .find_map(|change| store(change))
             .filter(|copy| !flow.are_alike(*copy, decider.node))?;
         let has_reached = self.spread.arrival(copy, decider.answered).is_some();
         (!has_reached && is_usual(&healthy, |change| store(change).is_some())).then_some(())?;
-        let end = flow.first_step_from(u64::MAX);
+        let end = flow.end();
         let mut sent = flow
             .carrying(self.change.id)
             .filter(|it| flow[*it].from == decider.node && flow[*it].call.is_none());
-        sent.next_back().iter().for_each(|last| tracer.show_sending(*last, Some(self.change.id)));
+        let mut steps = tracer.blank();
+        sent.next_back().iter().for_each(|last| steps.show_sending(*last, Some(self.change.id)));
         // The change was on its way until the copy applied a later one.
         let is_later = |(_, fact): &(StepId, &Fact)| {
             let Fact::Effect { operation, .. } = fact else { return false };
@@ -358,10 +370,8 @@ impl<'a> Miss<'a> {
             flow.facts_of(copy, decider.answered..).find(is_later).map_or(end, |(step, _)| step);
         let soon = flow.first_step_from(flow[decider.answered].ns + SOON_NS).max(overtaken);
         for node in [decider.node, copy] {
-            tracer.include_silence(node, decider.asked, soon);
-            if let Some(crash) = flow.first(Trigger::Crash, node, decider.answered..soon) {
-                tracer.show_life(crash);
-            }
+            steps.include_silence(node, decider.asked, soon);
+            steps.show_crash(node, decider.answered..soon);
         }
         Some(
             Finding::AcknowledgedEarly {
@@ -370,12 +380,13 @@ impl<'a> Miss<'a> {
                 copy,
                 role: None,
             }
-            .blaming(decider.answered),
+            .blaming(decider.answered)
+            .showing(steps),
         )
     }
 
     /// The change never took effect, although the node that acknowledges other changes has applied them by then.
-    pub fn acknowledged_in_vain(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+    pub fn acknowledged_in_vain(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let decider = self.writes.last().filter(|_| self.spread.effect().is_none())?;
         // Another kind of node may have told it that the change was done.
@@ -407,15 +418,17 @@ impl<'a> Miss<'a> {
             && flow.follows(self.change, u64::MAX)
             && is_usual(&healthy, is_applied_first))
         .then_some(())?;
-        tracer.show_answer(self.change, decider);
+        let mut steps = tracer.blank();
+        steps.show_answer(self.change, decider);
         Some(
             Finding::AcknowledgedInVain { node: decider.node, change: self.change.id }
-                .blaming(decider.answered),
+                .blaming(decider.answered)
+                .showing(steps),
         )
     }
 
     /// Two nodes accepted the change and the older one that won, and the clock of one of them was wrong.
-    pub fn wrong_clock(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+    pub fn wrong_clock(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let older = self.older_change(tracer)?;
         let newer = self.writes.last()?;
@@ -432,15 +445,17 @@ impl<'a> Miss<'a> {
         // Only a node that decides a change alone gives it a timestamp of its own.
         let is_exclusive = flow.timeline.exclusive_role(newer.node, flow[newer.asked].ns).is_some();
         (newer.replies.is_empty() && !is_exclusive).then_some(())?;
-        tracer.include_operation(older, newer.asked);
-        flow.visits(older).last().iter().for_each(|visit| tracer.show_answer(older, visit));
+        let mut steps = tracer.blank();
+        steps.include_operation(older, newer.asked);
+        flow.visits(older).last().iter().for_each(|visit| steps.show_answer(older, visit));
         Some(
             Finding::WrongClock {
                 node: newer.node,
                 change: self.change.id,
                 skewed: flow[skewed].node,
             }
-            .blaming(newer.answered),
+            .blaming(newer.answered)
+            .showing(steps),
         )
     }
 }

@@ -3,9 +3,10 @@
 use wrack_history::slice::Finding;
 use wrack_history::{NodeIndex, Operation};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::content::number;
 use super::flow::{Flow, MessageId, StepId};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 
 /// Two changes took effect in the wrong order: `late` should have come before `early`.
 pub(super) fn follow(
@@ -57,7 +58,7 @@ fn way(flow: &Flow<'_>, change: &Operation) -> Vec<MessageId> {
 
 /// The changes were in order until they went to different partitions, or through different nodes.
 fn parted(
-    tracer: &mut Tracer<'_>,
+    tracer: &Tracer<'_>,
     applier: NodeIndex,
     [early, late]: [&Operation; 2],
 ) -> Option<Conclusion> {
@@ -69,14 +70,17 @@ fn parted(
     let (ahead, behind) = in_order.find(|(ahead, behind)| {
         flow[*ahead].to != flow[*behind].to || partition(*ahead) != partition(*behind)
     })?;
-    tracer.show_sending(behind, Some(late.id));
-    tracer.show_sending(ahead, Some(early.id));
+    let mut steps = tracer.blank();
+    steps.show_sending(behind, Some(late.id));
+    steps.show_sending(ahead, Some(early.id));
     let (change, earlier) = (early.id, late.id);
     if partition(ahead) != partition(behind) {
         // Nothing keeps two partitions in order, so the node that chose them may be at fault.
-        return Some(Finding::Reordered { node: applier, change, earlier }.unverified());
+        return Some(
+            Finding::Reordered { node: applier, change, earlier }.unverified().showing(steps),
+        );
     }
     // Either the source should have used one relay, or the last node should have restored the order.
     let relays = [flow[ahead].to, flow[behind].to];
-    Some(Finding::Overtook { node: applier, change, earlier, relays }.without_step())
+    Some(Finding::Overtook { node: applier, change, earlier, relays }.without_step().showing(steps))
 }

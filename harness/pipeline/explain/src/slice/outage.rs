@@ -1,19 +1,28 @@
 //! Clients waited in vain: it follows one of their requests as far as it got.
 
-use std::ops::Range;
-
 use wrack_history::duration::SECOND;
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, NodeIndex, Operation};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::flow::{MessageId, StepId};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::patterns::{Situation, first_match};
+use super::tracer::Tracer;
 use super::ways::Wait;
 
 /// So many takeovers during an outage leave no leader the time to work.
 const CHURN_MIN: usize = 3;
 /// What happens so many times in a row is no accident.
 const REPEATS_MIN: usize = 3;
+
+/// A request that got no result, and the time in which clients waited.
+pub(super) struct Outage<'a> {
+    operation: &'a Operation,
+    /// The message that took the request furthest.
+    deepest: MessageId,
+    from_ns: u64,
+    to_ns: u64,
+}
 
 pub(super) fn follow<'a>(
     tracer: &mut Tracer<'a>,
@@ -66,174 +75,175 @@ pub(super) fn follow<'a>(
     tracer.include_silence(node, flow.first_step_from(0), end);
 
     let from_ns = due.unwrap_or(operation).invoke.ns.min(to_ns.saturating_sub(SECOND));
-    let conclusion = why_stuck(tracer, operation, deepest, from_ns..to_ns);
-    match flow[deepest].arrival() {
-        _ if tracer.shows(deepest) => {}
-        Some(arrival) => tracer.show_arrival(arrival, Some(operation.id)),
-        None => tracer.show_sending(deepest, Some(operation.id)),
+    let outage = Outage { operation, deepest, from_ns, to_ns };
+    let mut conclusion = first_match(tracer, Situation::Outage(&outage));
+    if let Some(conclusion) = &mut conclusion {
+        tracer.adopt(conclusion);
+    }
+    if !tracer.shows(deepest) {
+        tracer.show_message(deepest, Some(operation.id));
     }
     conclusion
 }
 
-/// Explains why an operation got no result during an outage, after the message `deepest` had taken it furthest.
-fn why_stuck<'a>(
-    tracer: &mut Tracer<'a>,
-    operation: &'a Operation,
-    deepest: MessageId,
-    outage_ns: Range<u64>,
-) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let Range { start: from_ns, end: to_ns } = outage_ns;
-    let end = flow.first_step_from(to_ns.saturating_add(1));
-    let node = flow[deepest].to;
-    if let Some(conclusion) = no_leader(tracer, from_ns, to_ns) {
-        // An overloaded leader loses its role, so the overload is the deeper cause.
-        return overloaded(tracer, operation, from_ns, to_ns).or(Some(conclusion));
-    }
-    if let Some(conclusion) = retried(tracer, operation, deepest) {
-        return Some(conclusion);
-    }
-    if let Some(conclusion) = overloaded(tracer, operation, from_ns, to_ns) {
-        return Some(conclusion);
-    }
-    if let Some(visit) = flow.visits(operation).pop().filter(|visit| {
-        visit.asked == visit.answered && visit.answered < end && visit.calls.is_empty()
-    }) {
-        tracer.show_answer(operation, &visit);
-        let finding = Finding::Refused { node: visit.node, operation: operation.id };
+impl Outage<'_> {
+    /// A node refused the request in the step in which it arrived.
+    pub fn refused(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let visit = flow.visits(self.operation).pop()?;
+        if visit.asked != visit.answered
+            || flow[visit.answered].ns > self.to_ns
+            || !visit.calls.is_empty()
+        {
+            return None;
+        }
+        let mut steps = tracer.blank();
+        steps.show_answer(self.operation, &visit);
+        let finding = Finding::Refused { node: visit.node, operation: self.operation.id };
         // A node that refuses what it would otherwise pass on has decided so itself. The last node may just be full.
         let passes_on = flow.outbox(visit.node, ..).any(|it| {
             flow.is_server(flow[it].to)
                 && !flow[it].operations.is_empty()
                 && flow[it].call.is_none()
         });
-        return Some(if passes_on {
-            finding.blaming(visit.answered)
-        } else {
-            finding.unverified()
-        });
+        let conclusion =
+            if passes_on { finding.blaming(visit.answered) } else { finding.unverified() };
+        Some(conclusion.showing(steps))
     }
-    let arrival = flow[deepest].arrival()?;
-    if let Some(conclusion) = backlogged(tracer, arrival) {
-        return Some(conclusion);
-    }
-    let caller = flow[deepest].from;
-    let reply = flow[deepest].replies.iter().find_map(|reply| flow[*reply].arrival());
-    if let Some(reply) = reply.filter(|_| flow.is_server(caller)) {
-        tracer.show_arrival(reply, Some(operation.id));
-        let finding = Finding::Unanswered { node: caller, callee: node, operation: operation.id };
-        return Some(finding.unverified());
-    }
-    Some(Finding::Stuck { node, operation: operation.id }.unverified())
-}
 
-/// A node accepted a request in this step, when the last operations that it had completed were all too old for their clients.
-fn backlogged(tracer: &mut Tracer<'_>, arrival: StepId) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let node = flow[arrival].node;
-    let recent = flow.first_step_from(flow[arrival].ns.saturating_sub(SECOND))..arrival;
-    let done = Vec::from_iter(flow.facts_of(node, recent).filter_map(|(step, fact)| {
-        let Fact::Effect { operation, .. } = fact else { return None };
-        Some((step, fact, tracer.operation(*operation)?))
-    }));
-    let is_too_late = |(step, _, operation): &(StepId, &Fact, &Operation)| {
-        !operation.is_ok() && operation.complete.ns < flow[*step].ns
-    };
-    (done.len() >= REPEATS_MIN && done.iter().all(is_too_late)).then_some(())?;
-    let (step, fact, operation) = *done.last()?;
-    let queued = flow
-        .carrying(operation.id)
-        .filter(|it| flow[*it].to == node)
-        .find_map(|it| flow[it].arrival())?;
-    tracer.show_arrival(queued, Some(operation.id));
-    tracer.show_fact(step, fact);
-    Some(Finding::Backlogged { node, wait_ns: flow[step].ns - flow[queued].ns }.blaming(arrival))
-}
-
-/// No node had the exclusive role that one had before, or that role moved again and again.
-fn no_leader(tracer: &mut Tracer<'_>, from_ns: u64, to_ns: u64) -> Option<Conclusion> {
-    let timeline = tracer.flow.timeline;
-    let last = timeline.takeovers(0..=to_ns).next_back()?;
-    let during =
-        Vec::from_iter(timeline.takeovers(from_ns..=to_ns).filter(|role| role.name == last.name));
-    let leads = |node: NodeIndex| {
-        timeline.exclusive_role(node, to_ns).is_some_and(|role| role.name == last.name)
-    };
-    let is_vacant = during.is_empty() && !(0..timeline.servers()).any(leads);
-    if !is_vacant && during.len() < CHURN_MIN {
-        return None;
+    /// The request reached its last node, which may even have replied to the node before it.
+    pub fn unanswered(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let (call, operation) = (&flow[self.deepest], self.operation.id);
+        call.arrival()?;
+        if flow.is_server(call.from)
+            && let Some(reply) = call.replies.iter().find_map(|reply| flow[*reply].arrival())
+        {
+            let mut steps = tracer.blank();
+            steps.show_arrival(reply, Some(operation));
+            let finding = Finding::Unanswered { node: call.from, callee: call.to, operation };
+            return Some(finding.unverified().showing(steps));
+        }
+        Some(Finding::Stuck { node: call.to, operation }.unverified())
     }
-    for role in during.iter().take(CHURN_MIN).chain(is_vacant.then_some(&last)) {
-        tracer.show_record(&timeline.role_record(*role));
-    }
-    Some(
-        Finding::NoLeader { role: last.name.clone(), takeovers: during.len() as u32 }
-            .without_step(),
-    )
-}
 
-/// A node sent the request again and again, although its receiver got every copy and was only slow to answer.
-fn retried(tracer: &mut Tracer<'_>, operation: &Operation, first: MessageId) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let (node, receiver) = (flow[first].from, flow[first].to);
-    flow.is_server(node).then_some(())?;
-    let is_attempt = |it: &MessageId| {
-        (flow[*it].from, flow[*it].to, flow[*it].kind) == (node, receiver, flow[first].kind)
-    };
-    let attempts = Vec::from_iter(flow.carrying(operation.id).filter(is_attempt));
-    let [_, second, ..] = attempts[..] else { return None };
-    let asked = flow.carrying(operation.id).filter(|it| flow[*it].to == node).count();
-    let (done, fact) =
-        flow.noting(operation.id).find(|(step, _)| flow[*step].node == receiver).unzip();
-    // The receiver is behind if it still gets to other requests.
-    let is_working = flow.outbox(receiver, flow[second].sent..).any(|it| flow[it].to == node);
-    let is_in_time =
-        |reply: &MessageId| flow[*reply].arrival().is_some_and(|step| step <= flow[second].sent);
-    let is_slow = flow[first].arrival().is_some() && !flow[first].replies.iter().any(is_in_time);
-    (attempts.len() > asked && is_working && is_slow).then_some(())?;
-    tracer.show_sending(first, Some(operation.id));
-    tracer.show_sending(second, Some(operation.id));
-    if let Some((done, fact)) = done.zip(fact) {
-        tracer.show_fact(done, fact);
+    /// The last node accepted the request when the last operations that it had completed were all too old for their clients.
+    pub fn backlogged(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
+        let flow = tracer.flow;
+        let arrival = flow[self.deepest].arrival()?;
+        let node = flow[arrival].node;
+        let recent = flow.first_step_from(flow[arrival].ns.saturating_sub(SECOND))..arrival;
+        let done = Vec::from_iter(flow.facts_of(node, recent).filter_map(|(step, fact)| {
+            let Fact::Effect { operation, .. } = fact else { return None };
+            Some((step, fact, tracer.operation(*operation)?))
+        }));
+        let is_too_late = |(step, _, operation): &(StepId, &Fact, &Operation)| {
+            !operation.is_ok() && operation.complete.ns < flow[*step].ns
+        };
+        (done.len() >= REPEATS_MIN && done.iter().all(is_too_late)).then_some(())?;
+        let (step, fact, operation) = *done.last()?;
+        let queued = flow
+            .carrying(operation.id)
+            .filter(|it| flow[*it].to == node)
+            .find_map(|it| flow[it].arrival())?;
+        let mut steps = tracer.blank();
+        steps.show_arrival(queued, Some(operation.id));
+        steps.show_fact(step, fact);
+        Some(
+            Finding::Backlogged { node, wait_ns: flow[step].ns - flow[queued].ns }
+                .blaming(arrival)
+                .showing(steps),
+        )
     }
-    let finding = Finding::Retried {
-        node,
-        receiver,
-        operation: operation.id,
-        attempts: attempts.len() as u32,
-    };
-    let timed_out = flow[flow[second].sent].continues().filter(|step| *step != flow[first].sent);
-    Some(finding.blaming(timed_out.unwrap_or(flow[second].sent)))
-}
 
-/// A node on the request's way had more work than its workers could do, for most of the time in which clients waited.
-fn overloaded(
-    tracer: &Tracer<'_>,
-    operation: &Operation,
-    from_ns: u64,
-    to_ns: u64,
-) -> Option<Conclusion> {
-    let flow = tracer.flow;
-    let run = flow.timeline.run;
-    let to_ns = to_ns.min(run.phases.quiet_end_ns);
-    let way = flow.carrying(operation.id).map(|message| flow[message].to).rev();
-    let (node, overload) = way.into_iter().find_map(|node| {
-        let usage = run.usage.nodes.iter().find(|usage| usage.node == node)?;
-        let overload = usage.overloads.iter().find(|overload| {
-            let common_ns =
-                overload.to_ns().min(to_ns).saturating_sub(overload.from_ns.max(from_ns));
-            2 * common_ns > to_ns.saturating_sub(from_ns)
+    /// No node had the exclusive role that one had before, or that role moved again and again.
+    pub fn no_leader(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
+        let Self { from_ns, to_ns, .. } = *self;
+        let timeline = tracer.flow.timeline;
+        let last = timeline.takeovers(0..=to_ns).next_back()?;
+        let during = Vec::from_iter(
+            timeline.takeovers(from_ns..=to_ns).filter(|role| role.name == last.name),
+        );
+        let leads = |node: NodeIndex| {
+            timeline.exclusive_role(node, to_ns).is_some_and(|role| role.name == last.name)
+        };
+        let is_vacant = during.is_empty() && !(0..timeline.servers()).any(leads);
+        if !is_vacant && during.len() < CHURN_MIN {
+            return None;
+        }
+        let mut steps = tracer.blank();
+        for role in during.iter().take(CHURN_MIN).chain(is_vacant.then_some(&last)) {
+            steps.show_record(&timeline.role_record(*role));
+        }
+        let finding = Finding::NoLeader { role: last.name.clone(), takeovers: during.len() as u32 };
+        // An overloaded leader loses its role, so the overload is the deeper cause.
+        Some(self.overloaded(tracer).unwrap_or(finding.without_step()).showing(steps))
+    }
+
+    /// A node sent the request again and again, although its receiver got every copy and was only slow to answer.
+    pub fn retried(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
+        let Self { operation, deepest: first, .. } = *self;
+        let flow = tracer.flow;
+        let (node, receiver) = (flow[first].from, flow[first].to);
+        flow.is_server(node).then_some(())?;
+        let is_attempt = |it: &MessageId| {
+            (flow[*it].from, flow[*it].to, flow[*it].kind) == (node, receiver, flow[first].kind)
+        };
+        let attempts = Vec::from_iter(flow.carrying(operation.id).filter(is_attempt));
+        let [_, second, ..] = attempts[..] else { return None };
+        let asked = flow.carrying(operation.id).filter(|it| flow[*it].to == node).count();
+        let (done, fact) =
+            flow.noting(operation.id).find(|(step, _)| flow[*step].node == receiver).unzip();
+        // The receiver is behind if it still gets to other requests.
+        let is_working = flow.outbox(receiver, flow[second].sent..).any(|it| flow[it].to == node);
+        let is_in_time = |reply: &MessageId| {
+            flow[*reply].arrival().is_some_and(|step| step <= flow[second].sent)
+        };
+        let is_slow =
+            flow[first].arrival().is_some() && !flow[first].replies.iter().any(is_in_time);
+        (attempts.len() > asked && is_working && is_slow).then_some(())?;
+        let mut steps = tracer.blank();
+        steps.show_sending(first, Some(operation.id));
+        steps.show_sending(second, Some(operation.id));
+        if let Some((done, fact)) = done.zip(fact) {
+            steps.show_fact(done, fact);
+        }
+        let finding = Finding::Retried {
+            node,
+            receiver,
+            operation: operation.id,
+            attempts: attempts.len() as u32,
+        };
+        let timed_out =
+            flow[flow[second].sent].continues().filter(|step| *step != flow[first].sent);
+        Some(finding.blaming(timed_out.unwrap_or(flow[second].sent)).showing(steps))
+    }
+
+    /// A node on the request's way had more work than its workers could do, for most of the time in which clients waited.
+    pub fn overloaded(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
+        let Self { operation, from_ns, to_ns, .. } = *self;
+        let flow = tracer.flow;
+        let run = flow.timeline.run;
+        let to_ns = to_ns.min(run.phases.quiet_end_ns);
+        let way = flow.carrying(operation.id).map(|message| flow[message].to).rev();
+        let (node, overload) = way.into_iter().find_map(|node| {
+            let usage = run.usage.nodes.iter().find(|usage| usage.node == node)?;
+            let overload = usage.overloads.iter().find(|overload| {
+                let common_ns =
+                    overload.to_ns().min(to_ns).saturating_sub(overload.from_ns.max(from_ns));
+                2 * common_ns > to_ns.saturating_sub(from_ns)
+            })?;
+            Some((node, overload))
         })?;
-        Some((node, overload))
-    })?;
-    let waiting =
-        run.history.operations.iter().filter(|it| (from_ns..to_ns).contains(&it.invoke.ns));
-    let attempts =
-        |it: &Operation| u64::from(it.details.as_ref().and_then(|it| it.attempts).unwrap_or(1));
-    let attempts_tenths =
-        10 * waiting.clone().map(attempts).sum::<u64>() / (waiting.count() as u64).max(1);
-    Some(
-        Finding::Overloaded { node, queue_max: overload.total.queue_max, attempts_tenths }
-            .without_step(),
-    )
+        let waiting =
+            run.history.operations.iter().filter(|it| (from_ns..to_ns).contains(&it.invoke.ns));
+        let attempts =
+            |it: &Operation| u64::from(it.details.as_ref().and_then(|it| it.attempts).unwrap_or(1));
+        let attempts_tenths =
+            10 * waiting.clone().map(attempts).sum::<u64>() / (waiting.count() as u64).max(1);
+        Some(
+            Finding::Overloaded { node, queue_max: overload.total.queue_max, attempts_tenths }
+                .without_step(),
+        )
+    }
 }

@@ -3,11 +3,13 @@
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, FaultKind, NodeIndex, Operation};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::content::has_value;
 use super::flow::{Flow, MessageId, StepId, Trigger};
 use super::missed::{COPIES_MAX, Miss};
+use super::patterns::{Situation, first_match};
 use super::spread::{Spread, stored_value};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 use super::unexpected::stores_value;
 
 impl<'a> Miss<'a> {
@@ -76,11 +78,8 @@ impl<'a> Miss<'a> {
         tracer.show_arrival(step, older.filter(|id| flow[message].operations.contains(id)));
 
         if let Some(conclusion) =
-            self.announced_early(tracer, had).or_else(|| self.wrong_clock(tracer))
+            first_match(tracer, Situation::Overwritten { miss: self, had, message })
         {
-            return Some(conclusion);
-        }
-        if let Some(conclusion) = blind_write(tracer, message, had, Some(self.change.id)) {
             return Some(conclusion);
         }
         // A node may trust the reply to its own question, and the node that it asked should have had the change by then.
@@ -113,12 +112,7 @@ impl<'a> Miss<'a> {
     }
 
     /// The sender of a `fill` had just read the old value from a copy that was behind the node which decided the change.
-    fn refilled(
-        &self,
-        tracer: &mut Tracer<'a>,
-        fill: MessageId,
-        filled: StepId,
-    ) -> Option<Conclusion> {
+    fn refilled(&self, tracer: &Tracer<'a>, fill: MessageId, filled: StepId) -> Option<Conclusion> {
         let flow = tracer.flow;
         let (node, cache) = (flow[fill].from, flow[fill].to);
         let lookup = flow[flow[fill].sent].message().filter(|_| flow[fill].call.is_none())?;
@@ -139,21 +133,22 @@ impl<'a> Miss<'a> {
             decider.answered < answered && self.spread.arrival(copy, answered).is_none();
         (flow[lookup].call.is_some() && (is_replica || inner.is_some()) && is_behind)
             .then_some(())?;
+        let mut steps = tracer.blank();
         if let Some(told) = self.spread.arrival(cache, filled) {
-            tracer.show_arrival(told, Some(self.change.id));
+            steps.show_arrival(told, Some(self.change.id));
         }
-        tracer.show_sending(lookup, None);
-        tracer.show_sending(fill, None);
-        if let Some(late) = self.spread.arrival(copy, flow.first_step_from(u64::MAX)) {
-            tracer.show_arrival(late, Some(self.change.id));
+        steps.show_sending(lookup, None);
+        steps.show_sending(fill, None);
+        if let Some(late) = self.spread.arrival(copy, flow.end()) {
+            steps.show_arrival(late, Some(self.change.id));
         }
-        tracer.include_silence(copy, decider.asked, answered);
+        steps.include_silence(copy, decider.asked, answered);
         let finding = Finding::Refilled { node, cache, copy, change: self.change.id };
-        Some(finding.blaming(flow[fill].sent))
+        Some(finding.blaming(flow[fill].sent).showing(steps))
     }
 
     /// The message of this step announced the change before it took effect, when the old value was still the current one.
-    pub fn announced_early(&self, tracer: &mut Tracer<'a>, told: StepId) -> Option<Conclusion> {
+    pub fn announced_early(&self, tracer: &Tracer<'a>, told: StepId) -> Option<Conclusion> {
         let flow = tracer.flow;
         let announcement = flow[told].message()?;
         let (node, copy, sent) =
@@ -161,22 +156,24 @@ impl<'a> Miss<'a> {
         let effect = self.spread.effect().filter(|effect| flow[*effect].node != copy)?;
         (sent < effect && flow.is_server(node) && !flow.are_alike(node, copy)).then_some(())?;
         (!self.spread.is_request(announcement)).then_some(())?;
-        tracer.show_sending(announcement, Some(self.change.id));
-        Some(Finding::Premature { node, copy, change: self.change.id }.blaming(sent))
+        let mut steps = tracer.blank();
+        steps.show_sending(announcement, Some(self.change.id));
+        Some(Finding::Premature { node, copy, change: self.change.id }.blaming(sent).showing(steps))
     }
 
     /// The message of this step was an invalidation, which a fault kept the cache from carrying out.
-    pub fn invalidation_dropped(
-        &self,
-        tracer: &mut Tracer<'a>,
-        told: StepId,
-    ) -> Option<Conclusion> {
+    pub fn invalidation_dropped(&self, tracer: &Tracer<'a>, told: StepId) -> Option<Conclusion> {
         let flow = tracer.flow;
         let invalidation = flow[told].message().filter(|it| is_dropped(flow, *it))?;
-        tracer.show_sending(invalidation, Some(self.change.id));
-        flow[invalidation].replies.iter().for_each(|reply| tracer.include_message(*reply));
+        let mut steps = tracer.blank();
+        steps.show_sending(invalidation, Some(self.change.id));
+        flow[invalidation].replies.iter().for_each(|reply| steps.include_message(*reply));
         let (node, cache) = (flow[invalidation].from, flow[invalidation].to);
-        Some(Finding::NotInvalidated { node, cache, change: self.change.id }.without_step())
+        Some(
+            Finding::NotInvalidated { node, cache, change: self.change.id }
+                .without_step()
+                .showing(steps),
+        )
     }
 
     /// Whether a message says that the key has no value, as the read did: a reply to a lookup, or the fill of a cache.
@@ -204,7 +201,7 @@ impl<'a> Miss<'a> {
     /// Another change to the key had been computed before the store had this one, and was written after it.
     pub fn lost_to_rival(
         &self,
-        tracer: &mut Tracer<'a>,
+        tracer: &Tracer<'a>,
         store: NodeIndex,
         until: StepId,
     ) -> Option<Conclusion> {
@@ -213,22 +210,18 @@ impl<'a> Miss<'a> {
         flow.facts_of(store, effect..until).find_map(|(stored, fact)| {
             let Fact::Effect { operation, key, .. } = fact else { return None };
             (*key == self.change.key && *operation != self.change.id).then_some(())?;
-            let write = flow.carrying(*operation).rfind(|it| {
-                flow[*it].to == store && flow[*it].arrival().is_some_and(|step| step <= stored)
-            })?;
+            let write = flow.delivery(*operation, store, stored)?;
             blind_write(tracer, write, effect, Some(self.change.id))
         })
     }
 
     /// The change was decided on a value that another change had already replaced.
-    pub fn follow_lost_update(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+    pub fn follow_lost_update(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let update = self.read.filter(|read| !tracer.only_reads(read))?;
         let stored = flow.first_effect(update.id)?;
         let store = flow[stored].node;
-        let write = flow.carrying(update.id).rfind(|it| {
-            flow[*it].to == store && flow[*it].arrival().is_some_and(|step| step <= stored)
-        })?;
+        let write = flow.delivery(update.id, store, stored)?;
         let had = self.spread.arrivals(store, stored).next_back()?;
         blind_write(tracer, write, had, Some(self.change.id))
     }
@@ -255,7 +248,7 @@ fn show_why_late(tracer: &mut Tracer<'_>, older: &Operation, late: MessageId, ha
 
 /// Checks whether the sender of a write had read from its receiver before the step `changed`, and not since.
 pub(super) fn blind_write(
-    tracer: &mut Tracer<'_>,
+    tracer: &Tracer<'_>,
     write: MessageId,
     changed: StepId,
     change: Option<u64>,
@@ -286,14 +279,15 @@ pub(super) fn blind_write(
     let write = flow.outbox(node, flow[read].arrival()?..=sent).find(is_attempt).unwrap_or(write);
     let sent = flow[write].sent;
     let operation = flow[write].operations.first().copied();
-    tracer.show_sending(read, operation);
-    tracer.show_sending(write, operation);
-    tracer.show_arrival(changed, change);
+    let mut steps = tracer.blank();
+    steps.show_sending(read, operation);
+    steps.show_sending(write, operation);
+    steps.show_arrival(changed, change);
     let finding = Finding::BlindWrite { node, source: flow[read].from, store, operation, change };
     // A store that refuses other outdated writes should have refused this one, unless the writer left out its condition.
     let is_refusal = |fact: &Fact| matches!(fact, Fact::Compared { accepted: false, .. });
     if flow.facts_of(store, ..).any(|(_, fact)| is_refusal(fact)) {
-        return Some(finding.without_step());
+        return Some(finding.without_step().showing(steps));
     }
-    Some(finding.blaming(sent))
+    Some(finding.blaming(sent).showing(steps))
 }

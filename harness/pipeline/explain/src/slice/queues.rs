@@ -5,36 +5,38 @@ use wrack_history::fact::Reported;
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, NodeIndex, Operation};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::flow::{Flow, MessageId, StepId, Trigger};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 
 /// A queue gave up on the change. Shows the last attempt to process it, and the call at which that attempt ended.
-pub(super) fn dead_letter(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
+pub(super) fn dead_letter(tracer: &Tracer<'_>, change: &Operation) -> Option<Conclusion> {
     let flow = tracer.flow;
     let is_dead =
         |(_, fact): &(_, &Fact)| matches!(fact, Fact::Reported(Reported::DeadLettered(_)));
     let (step, fact) = flow.noting(change.id).find(is_dead)?;
     let node = flow[step].node;
     let earlier = flow.carrying(change.id).filter(|it| flow[*it].sent < step);
+    let mut steps = tracer.blank();
     if let Some(delivery) =
         earlier.clone().rfind(|it| flow[*it].from == node && flow[*it].replies.is_empty())
     {
-        tracer.show_sending(delivery, Some(change.id));
+        steps.show_sending(delivery, Some(change.id));
         let consumer = flow[delivery].to;
         let is_call =
             |it: &MessageId| *it > delivery && flow[*it].from == consumer && flow[*it].to != node;
         if let Some(call) = earlier.clone().rfind(is_call) {
-            tracer.show_sending(call, Some(change.id));
-            tracer.show_stop(flow[call].to, flow[call].sent);
+            steps.show_sending(call, Some(change.id));
+            steps.show_stop(flow[call].to, flow[call].sent);
         }
-        tracer.include_silence(consumer, flow[delivery].sent, step);
+        steps.include_silence(consumer, flow[delivery].sent, step);
     }
-    tracer.show_fact(step, fact);
-    Some(Finding::Discarded { node, fact: fact.clone() }.blaming(step))
+    steps.show_fact(step, fact);
+    Some(Finding::Discarded { node, fact: fact.clone() }.blaming(step).showing(steps))
 }
 
 /// A queue that removes what has been confirmed still holds the change, and hands out only other ones.
-pub(super) fn still_queued(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
+pub(super) fn still_queued(tracer: &Tracer<'_>, change: &Operation) -> Option<Conclusion> {
     let flow = tracer.flow;
     let (queued, fact) =
         flow.noting(change.id).rfind(|(_, fact)| matches!(fact, Fact::Queued { .. }))?;
@@ -49,34 +51,37 @@ pub(super) fn still_queued(tracer: &mut Tracer<'_>, change: &Operation) -> Optio
     };
     let last = flow.outbox(node, queued..).rfind(is_next)?;
     let receiver = flow[handed].to;
-    tracer.show_fact(queued, fact);
-    tracer.show_sending(handed, Some(change.id));
-    tracer.include_silence(
+    let mut steps = tracer.blank();
+    steps.show_fact(queued, fact);
+    steps.show_sending(handed, Some(change.id));
+    steps.include_silence(
         receiver,
         flow[handed].sent,
         flow.first_step_from(flow[flow[handed].sent].ns + SECOND),
     );
-    let crash = flow.first(Trigger::Crash, receiver, flow[handed].sent..flow[last].sent);
-    crash.iter().for_each(|crash| tracer.show_life(*crash));
-    tracer.show_sending(last, None);
+    steps.show_crash(receiver, flow[handed].sent..flow[last].sent);
+    steps.show_sending(last, None);
     let finding = Finding::PassedOver { node, receiver: flow[last].to, change: change.id };
     // Unless the queue was asked for work, it could have sent the change again at any time, so no single step is at fault.
     let was_asked = flow[last].call.is_some();
-    Some(if was_asked { finding.blaming(flow[last].sent) } else { finding.without_step() })
+    let conclusion =
+        if was_asked { finding.blaming(flow[last].sent) } else { finding.without_step() };
+    Some(conclusion.showing(steps))
 }
 
 /// A node took the change out of a queue, although it had not got to its end. Another node may have told it to.
-pub(super) fn discarded(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
+pub(super) fn discarded(tracer: &Tracer<'_>, change: &Operation) -> Option<Conclusion> {
     let flow = tracer.flow;
     let (_, fact) = flow.noting(change.id).rfind(|(_, fact)| matches!(fact, Fact::Taken { .. }))?;
     // A restart reports again what the node has recovered from its disk.
     let removals = flow.noting(change.id).filter(|(_, other)| *other == fact);
     let is_replayed = |step: StepId| flow[step].trigger == Trigger::Boot;
     let (step, _) = removals.max_by_key(|(step, _)| (!is_replayed(*step), *step))?;
-    tracer.show_fact(step, fact);
+    let mut steps = tracer.blank();
+    steps.show_fact(step, fact);
     let finding = Finding::Discarded { node: flow[step].node, fact: fact.clone() };
     if let Some(conclusion) = released_early(tracer, change, step) {
-        return Some(conclusion);
+        return Some(conclusion.showing(steps));
     }
     // A node that was never given the change cannot have asked for its removal.
     let begun = flow.begun_by(step);
@@ -91,11 +96,13 @@ pub(super) fn discarded(tracer: &mut Tracer<'_>, change: &Operation) -> Option<C
         flow.carrying(change.id).any(|it| flow.are_alike(flow[it].to, flow[request].from))
     };
     if request.is_some_and(was_handed_out) {
-        tracer.show_arrival(begun, None);
-        return Some(finding.blaming(step));
+        steps.show_arrival(begun, None);
+        return Some(finding.blaming(step).showing(steps));
     }
     // Unless the queue decided by itself, the mistake may be in the message that told it to.
-    Some(if has_expired(flow, change) { finding.without_step() } else { finding.unverified() })
+    let conclusion =
+        if has_expired(flow, change) { finding.without_step() } else { finding.unverified() };
+    Some(conclusion.showing(steps))
 }
 
 /// Whether a queue removed the change on a timer, and not because another node had confirmed it.
@@ -127,11 +134,7 @@ pub(super) fn is_fetch(flow: &Flow<'_>, change: &Operation, call: MessageId) -> 
 }
 
 /// A node had fetched the change from a queue, and its confirmation made the queue remove the change in the step `removed`.
-fn released_early(
-    tracer: &mut Tracer<'_>,
-    change: &Operation,
-    removed: StepId,
-) -> Option<Conclusion> {
+fn released_early(tracer: &Tracer<'_>, change: &Operation, removed: StepId) -> Option<Conclusion> {
     let flow = tracer.flow;
     let source = flow[removed].node;
     let deliveries =
@@ -166,14 +169,13 @@ fn released_early(
     let is_interrupted = flow.first(Trigger::Crash, node, fetched..sent).is_some()
         || flow.inbox(node, fetched..=sent).any(is_next_fetch);
     (has_arrived && !is_interrupted && !flow.carrying(change.id).any(is_attempt)).then_some(())?;
-    tracer.show_arrival(fetched, Some(change.id));
-    tracer.show_sending(confirmation, None);
+    let mut steps = tracer.blank();
+    steps.show_arrival(fetched, Some(change.id));
+    steps.show_sending(confirmation, None);
     let soon = flow.first_step_from(flow[sent].ns + SECOND);
-    tracer.include_silence(node, fetched, soon);
-    if let Some(crash) = flow.first(Trigger::Crash, node, sent..soon) {
-        tracer.show_life(crash);
-    }
-    Some(Finding::ReleasedEarly { node, source, change: change.id }.blaming(sent))
+    steps.include_silence(node, fetched, soon);
+    steps.show_crash(node, sent..soon);
+    Some(Finding::ReleasedEarly { node, source, change: change.id }.blaming(sent).showing(steps))
 }
 
 /// The restart after which a node did nothing more for a change, although it had queued the change and was still working on it.

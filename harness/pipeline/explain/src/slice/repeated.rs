@@ -6,16 +6,17 @@ use wrack_history::slice::{Finding, Repeat};
 use wrack_history::term::{Shape, Term};
 use wrack_history::{Fact, NodeIndex, Operation};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::content::{differ_in_key, part_about};
 use super::flow::{MessageId, StepId, Trigger};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 
 /// How many messages back the two ways are compared.
 const HOPS_MAX: usize = 8;
 
 /// Explains an answer that shows too much by a change that took effect twice.
 pub(super) fn follow_excess<'a>(
-    tracer: &mut Tracer<'a>,
+    tracer: &Tracer<'a>,
     answer: &'a Operation,
     other: Option<&'a Operation>,
 ) -> Option<Conclusion> {
@@ -38,12 +39,13 @@ pub(super) fn follow_excess<'a>(
     let Some((change, [first, second])) = on_key.clone().filter(is_suspect).find_map(twice) else {
         return executed_twice(tracer, answer, on_key);
     };
+    let mut steps = tracer.blank();
     if let Some(source) = flow.visits(answer).last() {
-        tracer.show_answer(answer, source);
+        steps.show_answer(answer, source);
     }
-    tracer.show_fact(first.0, first.1);
-    tracer.show_fact(second.0, second.1);
-    follow(tracer, [first.0, second.0], Some(change))
+    steps.show_fact(first.0, first.1);
+    steps.show_fact(second.0, second.1);
+    Some(follow(&mut steps, [first.0, second.0], Some(change))?.showing(steps))
 }
 
 /// Whether a counter that only grows is lower than in an earlier answer. No repeated increment can explain that.
@@ -60,7 +62,7 @@ fn has_fallen_behind(tracer: &Tracer<'_>, answer: &Operation, other: Option<&Ope
 
 /// A node that reports no effects gave two different results for one increment, so it executed the increment twice.
 fn executed_twice<'a>(
-    tracer: &mut Tracer<'a>,
+    tracer: &Tracer<'a>,
     answer: &'a Operation,
     changes: impl Iterator<Item = &'a Operation>,
 ) -> Option<Conclusion> {
@@ -83,9 +85,10 @@ fn executed_twice<'a>(
         })?;
         Some((change, [first, second]))
     })?;
-    tracer.show_answer(answer, &source);
-    replies.iter().for_each(|reply| tracer.show_sending(*reply, Some(change.id)));
-    follow(tracer, replies.map(|reply| flow[reply].sent), Some(change))
+    let mut steps = tracer.blank();
+    steps.show_answer(answer, &source);
+    replies.iter().for_each(|reply| steps.show_sending(*reply, Some(change.id)));
+    Some(follow(&mut steps, replies.map(|reply| flow[reply].sent), Some(change))?.showing(steps))
 }
 
 /// The first effect of an operation, and another one at a different position in the same part.
@@ -263,7 +266,7 @@ pub(super) fn follow(
 
 /// The node that asked for the second effect had restarted, and had loaded the first one before the retry came.
 fn unrecognised(
-    tracer: &mut Tracer<'_>,
+    tracer: &Tracer<'_>,
     operation: &Operation,
     [first, second]: [StepId; 2],
 ) -> Option<Conclusion> {
@@ -287,8 +290,13 @@ fn unrecognised(
         !flow.is_server(flow[it].from) && flow[it].operations.contains(&operation.id)
     };
     flow.inbox(node, loaded..=flow[again].sent).any(is_retry).then_some(())?;
-    tracer.show_arrival(loaded, Some(operation.id));
-    Some(Finding::Unrecognised { node, source, operation: operation.id }.blaming(loaded))
+    let mut steps = tracer.blank();
+    steps.show_arrival(loaded, Some(operation.id));
+    Some(
+        Finding::Unrecognised { node, source, operation: operation.id }
+            .blaming(loaded)
+            .showing(steps),
+    )
 }
 
 /// Whether some other change took effect only once, although a message like this one brought it again afterwards.

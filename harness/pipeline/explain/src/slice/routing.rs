@@ -3,10 +3,11 @@
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, Operation};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::content::number;
 use super::flow::MessageId;
 use super::missed::Miss;
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 
 /// A copy that is further behind than this has lost touch with its source.
 const OUT_OF_TOUCH_NS: u64 = wrack_history::duration::SECOND;
@@ -16,7 +17,7 @@ const TOKENS: [&str; 3] = ["at_least", "after", "token"];
 
 impl<'a> Miss<'a> {
     /// A gateway that sends changes to one kind of node has sent this read to another kind.
-    pub fn misrouted(&self, tracer: &mut Tracer<'a>, read: &Operation) -> Option<Conclusion> {
+    pub fn misrouted(&self, tracer: &Tracer<'a>, read: &Operation) -> Option<Conclusion> {
         let flow = tracer.flow;
         let [.., gateway, source] = &self.reads[..] else { return None };
         let decider = self.writes.last().or(self.shown_by.as_ref())?;
@@ -29,13 +30,14 @@ impl<'a> Miss<'a> {
             return None;
         }
         // A gateway cannot see that a copy has lost touch with its source, so such a copy should refuse the read.
-        let end = flow.first_step_from(u64::MAX);
+        let end = flow.end();
         let update = self.spread.arrival(source.node, end).and_then(|step| flow[step].message());
         let is_fed = update.is_some_and(|update| flow[update].from != gateway.node);
         if is_fed && flow[source.answered].ns > flow[decider.answered].ns + OUT_OF_TOUCH_NS {
             return None;
         }
-        tracer.show_sending(source.request, Some(read.id));
+        let mut steps = tracer.blank();
+        steps.show_sending(source.request, Some(read.id));
         let is_updated =
             is_fed || self.spread.messages.iter().any(|it| flow[*it].to == source.node);
         let finding = Finding::Misrouted {
@@ -47,11 +49,12 @@ impl<'a> Miss<'a> {
         };
         // A gateway that names a position may have been given a wrong one.
         let has_token = number(flow[source.request].term(), &TOKENS) > Some(0);
-        Some(if has_token {
+        let conclusion = if has_token {
             finding.unverified()
         } else {
             finding.blaming(flow[source.request].sent)
-        })
+        };
+        Some(conclusion.showing(steps))
     }
 
     /// Whether the read asked its source for a position that includes the change; `None` if it named no position.
@@ -66,7 +69,7 @@ impl<'a> Miss<'a> {
     }
 
     /// The source of the read had passed it on, got no answer, and answered by itself.
-    pub fn fell_back(&self, tracer: &mut Tracer<'a>) -> Option<Conclusion> {
+    pub fn fell_back(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let (read, source) = self.read.zip(self.reads.last())?;
         // A node that makes a change calls its peers to replicate it, and not to ask them.
@@ -82,8 +85,9 @@ impl<'a> Miss<'a> {
         (could_know && !source.replies.iter().any(is_answered)).then_some(())?;
         // A later reply from another node is the source of the answer.
         source.replies.iter().all(|reply| flow[*reply].call <= Some(question)).then_some(())?;
-        tracer.show_sending(question, Some(read.id));
+        let mut steps = tracer.blank();
+        steps.show_sending(question, Some(read.id));
         let finding = Finding::FellBack { node: source.node, asked, operation: read.id };
-        Some(finding.blaming(source.answered))
+        Some(finding.blaming(source.answered).showing(steps))
     }
 }

@@ -29,6 +29,12 @@ pub(super) fn stored_value(change: &Operation) -> &Value {
     change.argument.as_pair().map_or(&change.argument, |(_, new)| new)
 }
 
+/// Whether the result of a read is the value of a change, or has that value as an element.
+pub(super) fn has_value_of(read: &Operation, change: &Operation) -> bool {
+    let value = stored_value(change);
+    read.result == *value || read.result.as_list().is_some_and(|all| all.contains(value))
+}
+
 impl<'a> Spread<'a> {
     pub fn new(flow: &'a Flow<'a>, change: &'a Operation) -> Self {
         let run = flow.timeline.run;

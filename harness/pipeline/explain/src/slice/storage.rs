@@ -3,12 +3,13 @@
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, NodeIndex, Operation};
 
+use super::conclusion::{Conclude, Conclusion};
 use super::flow::{MessageId, StepId, Trigger};
 use super::missed::Miss;
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 
 /// Finds a node that wrote a change, lost that write to a disk error or a crash, and never received the change again.
-pub(super) fn follow(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conclusion> {
+pub(super) fn follow(tracer: &Tracer<'_>, change: &Operation) -> Option<Conclusion> {
     let flow = tracer.flow;
     flow.carrying(change.id).rev().find_map(|message| {
         let arrival = *flow[message].received.last()?;
@@ -32,6 +33,7 @@ pub(super) fn follow(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conc
             .first()
             .copied()
             .filter(|it| !flow[*it].is_error() && flow[*it].arrival().is_some());
+        let mut steps = tracer.blank();
         let conclusion = if flow[written].failed_in.is_some() {
             // Unless the node confirmed the change or had fetched it, its sender should have tried again.
             (confirmation.is_some() || flow[message].call.is_some()).then_some(())?;
@@ -43,28 +45,51 @@ pub(super) fn follow(tracer: &mut Tracer<'_>, change: &Operation) -> Option<Conc
             let confirmed = flow[confirmation?].sent;
             let visit = flow.visit(change, confirmation?)?;
             (confirmed < lost && visit.replies.is_empty()).then_some(())?;
-            tracer.show_life(lost);
+            steps.show_life(lost);
             Finding::NotDurable { node, change: change.id, was_written: true }.blaming(confirmed)
         };
-        tracer.show_arrival(arrival, Some(change.id));
-        confirmation.iter().for_each(|reply| tracer.show_sending(*reply, Some(change.id)));
-        Some(conclusion)
+        steps.show_arrival(arrival, Some(change.id));
+        confirmation.iter().for_each(|reply| steps.show_sending(*reply, Some(change.id)));
+        Some(conclusion.showing(steps))
     })
 }
 
+/// The crash of a node that had confirmed a change.
+pub(super) struct Crash {
+    /// The step in which the node first had the change.
+    first: StepId,
+    confirmation: StepId,
+    pub step: StepId,
+}
+
 impl<'a> Miss<'a> {
+    /// The first crash of a node after it had last received the change, if it had confirmed the change before.
+    pub fn crash_after_confirming(
+        &self,
+        tracer: &Tracer<'a>,
+        node: NodeIndex,
+        until: StepId,
+    ) -> Option<Crash> {
+        let flow = tracer.flow;
+        if !flow.shows_disks {
+            return None;
+        }
+        let first = self.spread.arrival(node, until)?;
+        let last = self.spread.arrivals(node, until).next_back()?;
+        let step = flow.first(Trigger::Crash, node, last..=until)?;
+        Some(Crash { first, confirmation: self.confirmation(tracer, node, first, step)?, step })
+    }
+
     /// The node had the change, crashed, and did not get it again.
     pub fn lost_in_crash(
         &self,
-        tracer: &mut Tracer<'a>,
+        tracer: &Tracer<'a>,
         node: NodeIndex,
         until: StepId,
     ) -> Option<Conclusion> {
         let flow = tracer.flow;
-        let first = self.spread.arrival(node, until)?;
-        let last = self.spread.arrivals(node, until).next_back()?;
-        let crash = flow.first(Trigger::Crash, node, last..=until).filter(|_| flow.shows_disks)?;
-        let confirmation = self.confirmation(tracer, node, first, crash)?;
+        let Crash { first, confirmation, step: crash } =
+            self.crash_after_confirming(tracer, node, until)?;
         // A node that reports a change at the end of a sync has written it before, if it had received it by then.
         let was_received = |step: &StepId| {
             let mut arrivals = flow.carrying(self.change.id).filter_map(|it| flow[it].arrival());
@@ -76,41 +101,42 @@ impl<'a> Miss<'a> {
         };
         let written = flow.steps_of(node, since..crash).find(|step| flow[*step].has_written);
         let synced = written.and_then(|step| flow[step].synced_by).filter(|step| *step < crash);
-        tracer.show_life(crash);
+        let mut steps = tracer.blank();
+        steps.show_life(crash);
         let change = self.change.id;
         if synced.is_none_or(|step| step > confirmation) {
             // A node that waited for its peers may have relied on their disks.
             if written.is_none()
                 && let Some(conclusion) = broken_promise(tracer, self.change, until)
             {
-                return Some(conclusion);
+                return Some(conclusion.showing(steps));
             }
             let finding = Finding::NotDurable { node, change, was_written: written.is_some() };
             if self.writes.iter().all(|visit| visit.answered != confirmation) {
-                tracer.show_arrival(first, Some(change));
-                tracer.show_sending(*flow[confirmation].sent.first()?, Some(change));
+                steps.show_arrival(first, Some(change));
+                steps.show_sending(*flow[confirmation].sent.first()?, Some(change));
             }
-            return Some(finding.blaming(confirmation));
+            return Some(finding.blaming(confirmation).showing(steps));
         }
         // A node that waited for a store need not have the change on its own disk.
         let mut replies =
             self.writes.iter().filter(|it| it.node == node).flat_map(|it| &it.replies);
         replies.all(|reply| flow.are_alike(flow[*reply].from, node)).then_some(())?;
         let boot = flow.first(Trigger::Boot, node, crash..=until)?;
-        tracer.show_life(boot);
+        steps.show_life(boot);
         let finding = Finding::NotRecovered { node, change };
         if self.read.is_none() {
-            return Some(finding.blaming(boot));
+            return Some(finding.blaming(boot).showing(steps));
         }
         // A node may have the change in its log, and apply it only some time after its restart.
         let mut later = flow.facts_of(node, until..);
         if let Some((applied, fact)) = later.find(|(_, fact)| self.spread.is_shown_by(node, fact)) {
-            tracer.show_fact(applied, fact);
-            return Some(Finding::NotReplayed { node, change }.blaming(until));
+            steps.show_fact(applied, fact);
+            return Some(Finding::NotReplayed { node, change }.blaming(until).showing(steps));
         }
         let has_log =
             flow.facts_of(node, ..).any(|(_, fact)| matches!(fact, Fact::Committed { .. }));
-        (!has_log).then(|| finding.blaming(boot))
+        (!has_log).then(|| finding.blaming(boot).showing(steps))
     }
 
     /// The step in which a node told another that it had the change.
@@ -138,11 +164,14 @@ impl<'a> Miss<'a> {
     /// The node had begun again from an older state, after a restart or on an operator's command, and was still catching up.
     pub fn reloading(
         &self,
-        tracer: &mut Tracer<'a>,
+        tracer: &Tracer<'a>,
         node: NodeIndex,
         until: StepId,
     ) -> Option<Conclusion> {
         let flow = tracer.flow;
+        if self.quorum_read(flow, until).is_some() {
+            return None;
+        }
         let first = self.spread.arrival(node, until)?;
         let last = self.spread.arrivals(node, until).next_back()?;
         let is_reset = |step: &StepId| match flow[*step].trigger {
@@ -153,28 +182,29 @@ impl<'a> Miss<'a> {
         let reset = flow.steps_of(node, first..until).rfind(is_reset)?;
         let has_restarted = flow[reset].trigger == Trigger::Boot;
         let change = self.change.id;
+        let mut steps = tracer.blank();
         if last > reset {
             // The node had the change again, so it went wrong when it processed the change for the second time.
             let stored = flow.stored_in(last).filter(|step| *step < until && !has_restarted)?;
-            tracer.show_arrival(last, Some(change));
-            return Some(Finding::Ignored { node, change }.blaming(stored));
+            steps.show_arrival(last, Some(change));
+            return Some(Finding::Ignored { node, change }.blaming(stored).showing(steps));
         }
         // A copy may answer at any time if the read says which position is enough.
         if self.token_covers_change(tracer) == Some(false) {
             return None;
         }
-        let end = flow.first_step_from(u64::MAX);
+        let end = flow.end();
         let again = self.spread.arrivals(node, end).find(|step| *step > until)?;
-        tracer.show_arrival(last, Some(change));
-        tracer.show_restart(node, last, until);
-        tracer.show_arrival(again, Some(change));
-        Some(Finding::Reloading { node, change, has_restarted }.blaming(until))
+        steps.show_arrival(last, Some(change));
+        steps.show_restart(node, last, until);
+        steps.show_arrival(again, Some(change));
+        Some(Finding::Reloading { node, change, has_restarted }.blaming(until).showing(steps))
     }
 }
 
 /// A peer that the change waited for had confirmed it before it was on its disk, and lost it in a crash before `until`.
 pub(super) fn broken_promise(
-    tracer: &mut Tracer<'_>,
+    tracer: &Tracer<'_>,
     change: &Operation,
     until: StepId,
 ) -> Option<Conclusion> {
@@ -196,14 +226,15 @@ pub(super) fn broken_promise(
             None => !flow.steps_of(visit.node, ..crash).any(|step| flow[step].has_written),
         };
         (is_lost && visit.calls.is_empty()).then_some(())?;
-        tracer.show_arrival(visit.asked, Some(change.id));
-        tracer.show_sending(visit.reply, Some(change.id));
-        tracer.show_life(crash);
+        let mut steps = tracer.blank();
+        steps.show_arrival(visit.asked, Some(change.id));
+        steps.show_sending(visit.reply, Some(change.id));
+        steps.show_life(crash);
         let finding = Finding::NotDurable {
             node: visit.node,
             change: change.id,
             was_written: written.is_some(),
         };
-        Some(finding.blaming(visit.answered))
+        Some(finding.blaming(visit.answered).showing(steps))
     })
 }

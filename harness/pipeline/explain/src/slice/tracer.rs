@@ -4,14 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeBounds;
 
 use wrack_history::duration::SECOND;
-use wrack_history::slice::{Act, Event, Finding, Slice, Transfer};
+use wrack_history::slice::{Act, Event, Slice, Transfer};
 use wrack_history::term::{Shape, Term};
 use wrack_history::{Anomaly, Fact, FactRecord, FaultKind, NodeIndex, Operation};
 use wrack_runner::fault_profile::FaultProfile;
 
+use super::conclusion::Conclusion;
 use super::content::plain_fields;
 use super::flow::{Flow, MessageId, StepId, Trigger};
 use super::frontier::Missing;
+use super::steps::Steps;
 use super::suspects::suspects;
 use super::visit::Visit;
 use super::ways::Wait;
@@ -21,107 +23,18 @@ use crate::narrator::cause::stop::Stop;
 /// A takeover is put down to the faults that hit the former holder within this time before it.
 const TAKEOVER_NS: u64 = 5 * SECOND;
 
-/// What a search along the slice has found.
-pub(super) struct Conclusion {
-    finding: Finding,
-    is_cause: bool,
-    mistake: Option<StepId>,
-}
-
-/// How sure a finding is.
-pub(super) trait Conclude {
-    /// It is the cause, and this step went wrong.
-    fn blaming(self, step: StepId) -> Conclusion;
-    /// It is the cause, which lies in no single step.
-    fn without_step(self) -> Conclusion;
-    /// It is true, but the mistake may be elsewhere.
-    fn unverified(self) -> Conclusion;
-}
-
-impl Conclude for Finding {
-    fn blaming(self, step: StepId) -> Conclusion {
-        Conclusion { finding: self, is_cause: true, mistake: Some(step) }
-    }
-
-    fn without_step(self) -> Conclusion {
-        Conclusion { finding: self, is_cause: true, mistake: None }
-    }
-
-    fn unverified(self) -> Conclusion {
-        Conclusion { finding: self, is_cause: false, mistake: None }
-    }
-}
-
-impl Conclusion {
-    /// A conclusion that is a cause, or else another one that is, or else whatever is known.
-    pub fn best(first: Option<Self>, second: impl FnOnce() -> Option<Self>) -> Option<Self> {
-        if first.as_ref().is_some_and(|it| it.is_cause) {
-            return first;
-        }
-        second().or(first)
-    }
-
-    pub fn is_cause(&self) -> bool {
-        self.is_cause
-    }
-
-    pub fn has_step(&self) -> bool {
-        self.mistake.is_some()
-    }
-
-    /// What remains of it in a design that Wrack has not been measured on. The same events can come from a mistake in any earlier
-    /// step, so no step is blamed. The finding stays a cause only if it narrows the bug down to certain nodes.
-    pub fn in_unknown_design(self) -> Self {
-        let is_cause = self.is_cause && !suspects(&self.finding, &[]).is_empty();
-        Self { is_cause, mistake: None, ..self }
-    }
-
-    /// Whether a node confirmed a change that its disk did not have.
-    pub fn is_broken_promise(&self) -> bool {
-        matches!(
-            self.finding,
-            Finding::NotDurable { .. } | Finding::IgnoredDiskError { has_confirmed: true, .. }
-        )
-    }
-
-    /// If the trace has a gap between a change and the blamed step, the first such mistake may lie in that gap.
-    pub fn unless_after_gap(self, flow: &Flow<'_>, change: Option<&Operation>) -> Self {
-        let is_after_gap = |(step, change): (StepId, &Operation)| {
-            change.complete.ns < flow[step].ns && !flow.covers(change.complete.ns, flow[step].ns)
-        };
-        let needs_whole_way = matches!(
-            self.finding,
-            Finding::SkippedGap { .. } | Finding::PassedOver { .. } | Finding::Ignored { .. }
-        );
-        if needs_whole_way && self.mistake.zip(change).is_some_and(is_after_gap) {
-            return self.finding.unverified();
-        }
-        self
-    }
-}
-
 /// A slice in the making.
-#[derive(Clone)]
 pub(super) struct Tracer<'a> {
     pub flow: &'a Flow<'a>,
     pub anomaly: &'a Anomaly,
-    /// The operations that belong to the slice, in the order in which they were found.
-    pub followed: Vec<&'a Operation>,
+
     /// The change whose absence is the anomaly, once it is known.
     pub missing: Option<Missing<'a>>,
     /// The wait whose length is the anomaly, once it is known.
     pub wait: Option<Wait>,
-    /// By step, and within a step in the order of receiving, reporting and sending.
-    acts: BTreeMap<(StepId, u8), Vec<Act>>,
-    /// Events without a step: faults, and facts from outside the windows of the trace.
-    untraced: Vec<Event>,
-    /// The steps and messages that belong to the slice, whether or not it shows them.
-    steps: BTreeSet<StepId>,
-    messages: BTreeSet<MessageId>,
+    steps: Steps,
     /// The steps with an event that served other operations, or none.
     asides: BTreeSet<StepId>,
-    /// The messages that have an event.
-    shown_messages: BTreeSet<MessageId>,
 }
 
 impl<'a> Tracer<'a> {
@@ -129,15 +42,10 @@ impl<'a> Tracer<'a> {
         Self {
             flow,
             anomaly,
-            followed: Vec::new(),
             missing: None,
             wait: None,
-            acts: BTreeMap::new(),
-            untraced: Vec::new(),
-            steps: BTreeSet::new(),
-            messages: BTreeSet::new(),
+            steps: Steps::default(),
             asides: BTreeSet::new(),
-            shown_messages: BTreeSet::new(),
         }
     }
 
@@ -145,24 +53,32 @@ impl<'a> Tracer<'a> {
         self.flow.timeline.run.history.operation(id)
     }
 
-    /// Tries an explanation, and keeps the events that it shows only if it comes to a conclusion.
-    pub fn attempt(
-        &mut self,
-        explain: impl FnOnce(&mut Self) -> Option<Conclusion>,
-    ) -> Option<Conclusion> {
-        let mut copy = self.clone();
-        let conclusion = explain(&mut copy)?;
-        *self = copy;
-        Some(conclusion)
+    /// A tracer without steps, in which a pattern collects its own.
+    pub fn blank(&self) -> Self {
+        Self::new(self.flow, self.anomaly)
+    }
+
+    pub fn into_steps(self) -> Steps {
+        self.steps
+    }
+
+    /// Moves the steps of a conclusion into this slice.
+    pub fn adopt(&mut self, conclusion: &mut Conclusion) {
+        self.steps.append(std::mem::take(&mut conclusion.steps));
+    }
+
+    /// The ids of the operations that belong to the slice, in the order in which they were found.
+    pub fn followed(&self) -> &[u64] {
+        &self.steps.operations
     }
 
     /// Shows steps that only help the reader. A fault that touched nothing else is not named.
     pub fn add_context(&mut self, show: impl FnOnce(&mut Self)) {
-        let steps = self.steps.clone();
-        let messages = self.messages.clone();
+        let steps = self.steps.included.clone();
+        let messages = self.steps.messages.clone();
         show(self);
-        self.steps = steps;
-        self.messages = messages;
+        self.steps.included = steps;
+        self.steps.messages = messages;
     }
 
     /// Shows steps that have nothing to do with the followed operations, and says so.
@@ -173,12 +89,12 @@ impl<'a> Tracer<'a> {
     }
 
     pub fn shown_messages(&self) -> impl Iterator<Item = MessageId> {
-        self.shown_messages.iter().copied()
+        self.steps.shown_messages.iter().copied()
     }
 
     /// The steps that have an event, in order.
     pub fn shown_steps(&self) -> impl Iterator<Item = StepId> {
-        self.acts.keys().map(|(step, _)| *step)
+        self.steps.acts.keys().map(|(step, _)| *step)
     }
 
     pub fn shown_nodes(&self) -> BTreeSet<NodeIndex> {
@@ -186,30 +102,15 @@ impl<'a> Tracer<'a> {
     }
 
     pub fn shows(&self, message: MessageId) -> bool {
-        self.shown_messages.contains(&message)
+        self.steps.shown_messages.contains(&message)
     }
 
     pub fn event_count(&self) -> usize {
-        self.acts.values().map(Vec::len).sum::<usize>() + self.untraced.len()
+        self.steps.acts.values().map(Vec::len).sum::<usize>() + self.steps.untraced.len()
     }
 
     pub fn only_reads(&self, operation: &Operation) -> bool {
         self.flow.timeline.run.functions.only_reads(operation)
-    }
-
-    fn show(&mut self, step: StepId, act: Act) {
-        let order = match act {
-            Act::Received { .. } | Act::TimedOut | Act::Synced { .. } | Act::CutOff => 0,
-            Act::Reported { .. } => 1,
-            Act::Sent(_) | Act::Answered { .. } => 2,
-        };
-        self.steps.insert(step);
-        let acts = self.acts.entry((step, order)).or_default();
-        // A step has one trigger, however it is worded.
-        let is_received = |act: &Act| matches!(act, Act::Received { .. });
-        if !acts.contains(&act) && !(is_received(&act) && acts.iter().any(is_received)) {
-            acts.push(act);
-        }
     }
 
     pub fn show_fact(&mut self, step: StepId, fact: &Fact) {
@@ -217,7 +118,7 @@ impl<'a> Tracer<'a> {
         let mut failpoints = self.flow.timeline.trace.failpoints.iter();
         let reached = failpoints.find(|(ns, node, _)| (*ns, *node) == (here.ns, here.node));
         let failpoint = reached.filter(|_| matches!(fact, Fact::Crashed | Fact::Paused));
-        self.show(
+        self.steps.add_act(
             step,
             Act::Reported { fact: fact.clone(), failpoint: failpoint.map(|it| it.2.clone()) },
         );
@@ -225,9 +126,7 @@ impl<'a> Tracer<'a> {
 
     fn show_untraced(&mut self, ns: u64, node: NodeIndex, act: Act) {
         let event = Event { ns, node, act, is_mistake: false, is_aside: false };
-        if !self.untraced.contains(&event) {
-            self.untraced.push(event);
-        }
+        self.steps.add_untraced(event);
     }
 
     /// Shows a fact, and returns its step if the trace has it.
@@ -272,11 +171,18 @@ impl<'a> Tracer<'a> {
         let Some(call) = flow.carrying_anywhere(operation.id).rfind(has_failed) else { return };
         if let Some(fallback) = fallback(call) {
             self.show_sending(call, Some(operation.id));
-            self.show(flow[fallback].sent, Act::TimedOut);
+            self.steps.add_act(flow[fallback].sent, Act::TimedOut);
             return self.show_sending(fallback, Some(operation.id));
         }
         let reply = flow[call].replies.first().filter(|_| flow[call].arrival().is_some());
         self.show_sending(reply.copied().unwrap_or(call), Some(operation.id));
+    }
+
+    /// Shows the first crash of a node within a range, if there is one.
+    pub fn show_crash(&mut self, node: NodeIndex, range: impl RangeBounds<StepId>) {
+        if let Some(crash) = self.flow.first(Trigger::Crash, node, range) {
+            self.show_life(crash);
+        }
     }
 
     /// Shows the crash or the pause of a node that was stopped during a step of another node.
@@ -301,15 +207,14 @@ impl<'a> Tracer<'a> {
         let crash =
             flow.steps_of(node, ..boot).rfind(|step| flow[*step].trigger == Trigger::Crash)?;
         self.show_life(crash);
-        self.steps.insert(boot);
+        self.steps.included.insert(boot);
         Some(boot)
     }
 
     /// Shows that a node took a role, and follows what kept the former holder from stopping that.
     pub fn show_takeover(&mut self, role: Role<'_>, former: NodeIndex) {
         let flow = self.flow;
-        let fact = Fact::Role { role: role.name.clone(), epoch: role.epoch };
-        self.show_record(&FactRecord { ns: role.since_ns, node: role.node, fact });
+        self.show_record(&flow.timeline.role_record(role));
         let before = flow.first_step_from(role.since_ns.saturating_sub(TAKEOVER_NS));
         let taken = flow.first_step_from(role.since_ns + 1);
         let is_stop =
@@ -334,9 +239,11 @@ impl<'a> Tracer<'a> {
         if let Some(ns) = partitions.next().and_then(|partition| partition.injected_ns) {
             self.show_untraced(ns, former, Act::CutOff);
         }
-        self.messages.extend(sent.flat_map(|it| flow[it].replies.iter().copied().chain([it])));
-        self.steps.extend(flow.steps_of(former, before..taken));
-        self.steps.extend(flow.steps_of(role.node, before..taken));
+        self.steps
+            .messages
+            .extend(sent.flat_map(|it| flow[it].replies.iter().copied().chain([it])));
+        self.steps.included.extend(flow.steps_of(former, before..taken));
+        self.steps.included.extend(flow.steps_of(role.node, before..taken));
     }
 
     pub fn show_answer(&mut self, operation: &Operation, visit: &Visit) {
@@ -344,7 +251,7 @@ impl<'a> Tracer<'a> {
         let is_cached = self.is_cached(operation, visit);
         let request = self.transfer(visit.request, Some(visit.asked), Some(operation.id));
         let request = self.flow.is_server(request.from).then_some(request);
-        self.show(
+        self.steps.add_act(
             visit.answered,
             Act::Answered { operation: operation.id, consulted, is_cached, request },
         );
@@ -360,9 +267,17 @@ impl<'a> Tracer<'a> {
 
     pub fn show_sending(&mut self, message: MessageId, operation: Option<u64>) {
         let transfer = self.transfer(message, self.flow[message].arrival(), operation);
-        self.show(self.flow[message].sent, Act::Sent(transfer));
-        self.shown_messages.insert(message);
+        self.steps.add_act(self.flow[message].sent, Act::Sent(transfer));
+        self.steps.shown_messages.insert(message);
         self.include_message(message);
+    }
+
+    /// Shows the arrival of a message, or its sending if it was lost.
+    pub fn show_message(&mut self, message: MessageId, operation: Option<u64>) {
+        match self.flow[message].arrival() {
+            Some(arrival) => self.show_arrival(arrival, operation),
+            None => self.show_sending(message, operation),
+        }
     }
 
     /// Shows the message that triggered a step, if one did.
@@ -371,8 +286,8 @@ impl<'a> Tracer<'a> {
         let transfer = self.transfer(message, Some(step), operation);
         let is_again = self.flow[message].arrival() != Some(step);
         let has_written = self.flow[step].has_written;
-        self.show(step, Act::Received { transfer, is_again, has_written });
-        self.shown_messages.insert(message);
+        self.steps.add_act(step, Act::Received { transfer, is_again, has_written });
+        self.steps.shown_messages.insert(message);
         self.include_message(message);
     }
 
@@ -405,12 +320,12 @@ impl<'a> Tracer<'a> {
 
     /// Counts a message and its replies to the slice without showing them.
     pub fn include_message(&mut self, message: MessageId) {
-        self.messages.insert(message);
-        self.messages.extend(&self.flow[message].replies);
+        self.steps.messages.insert(message);
+        self.steps.messages.extend(&self.flow[message].replies);
     }
 
     pub fn include_visit(&mut self, visit: &Visit) {
-        self.steps.extend([visit.asked, visit.answered]);
+        self.steps.included.extend([visit.asked, visit.answered]);
         for message in visit.calls.iter().chain([&visit.request, &visit.reply]) {
             self.include_message(*message);
         }
@@ -419,14 +334,13 @@ impl<'a> Tracer<'a> {
     /// Counts the messages and facts of an operation up to a step to the slice.
     pub fn include_operation(&mut self, operation: &Operation, until: StepId) {
         let flow = self.flow;
-        if self.followed.iter().all(|other| other.id != operation.id) {
-            self.followed.extend(self.operation(operation.id));
-        }
+        self.steps.add_operation(operation.id);
         // A fault in any other part can delay the operation or make it fail.
         for message in flow.carrying_anywhere(operation.id).filter(|it| flow[*it].sent <= until) {
             self.include_message(message);
         }
         self.steps
+            .included
             .extend(flow.noting(operation.id).map(|(step, _)| step).filter(|it| *it <= until));
         for visit in flow.all_visits(operation) {
             self.include_visit(&visit);
@@ -436,12 +350,12 @@ impl<'a> Tracer<'a> {
     /// Counts what a node did and what was sent to it between two steps to the slice. It explains why nothing arrived.
     pub fn include_silence(&mut self, node: NodeIndex, from: StepId, to: StepId) {
         let flow = self.flow;
-        self.steps.extend(flow.steps_of(node, from..=to));
+        self.steps.included.extend(flow.steps_of(node, from..=to));
         for sender in 0..flow.timeline.servers() {
             let is_link = |it: &MessageId| {
                 flow[*it].to == node || sender == node && flow.is_server(flow[*it].to)
             };
-            self.messages.extend(flow.outbox(sender, from..=to).filter(is_link));
+            self.steps.messages.extend(flow.outbox(sender, from..=to).filter(is_link));
         }
     }
 
@@ -460,8 +374,8 @@ impl<'a> Tracer<'a> {
         let mut side_faults = self.side_faults();
         let earlier_crashes = self.earlier_crashes();
         let mut events = Vec::new();
-        let marked = self.acts.keys().rfind(|(step, _)| Some(*step) == mistake).copied();
-        for (place, acts) in self.acts {
+        let marked = self.steps.acts.keys().rfind(|(step, _)| Some(*step) == mistake).copied();
+        for (place, acts) in self.steps.acts {
             let last = acts.len() - 1;
             events.extend(acts.into_iter().enumerate().map(|(index, act)| Event {
                 ns: flow[place.0].ns,
@@ -471,7 +385,7 @@ impl<'a> Tracer<'a> {
                 is_aside: self.asides.contains(&place.0),
             }));
         }
-        for event in self.untraced {
+        for event in self.steps.untraced {
             events.insert(events.partition_point(|other| other.ns <= event.ns), event);
         }
         let until_ns = events.last().map_or(until_ns, |last| last.ns.max(until_ns));
@@ -486,7 +400,7 @@ impl<'a> Tracer<'a> {
 
     /// Gives a step an event, unless it has one.
     fn show_somehow(&mut self, step: StepId) {
-        if self.acts.keys().any(|(shown, _)| *shown == step) {
+        if self.steps.acts.keys().any(|(shown, _)| *shown == step) {
             return;
         }
         let here = &self.flow[step];
@@ -495,12 +409,12 @@ impl<'a> Tracer<'a> {
             && here.sent.is_empty()
         {
             let has_failed = begun.is_some_and(|begun| self.flow[begun].failed_in == Some(step));
-            return self.show(step, Act::Synced { has_failed });
+            return self.steps.add_act(step, Act::Synced { has_failed });
         }
         let fact = here.facts.iter().find(|fact| !matches!(fact, Fact::Sometimes { .. }));
         // A timer may also complete work for other operations.
         let is_timer = matches!(here.trigger, Trigger::Timer(_));
-        let own = here.sent.iter().find(|it| self.messages.contains(it));
+        let own = here.sent.iter().find(|it| self.steps.messages.contains(it));
         let is_for_others = |it: &&MessageId| {
             is_timer && (self.flow[**it].call.is_some() || !self.flow[**it].operations.is_empty())
         };
@@ -508,7 +422,7 @@ impl<'a> Tracer<'a> {
             (Some(_), ..) => self.show_arrival(step, None),
             (None, Some(fact), _) => self.show_fact(step, fact),
             (None, None, Some(message)) => self.show_sending(*message, None),
-            (None, None, None) => self.show(step, Act::TimedOut),
+            (None, None, None) => self.steps.add_act(step, Act::TimedOut),
         }
     }
 
@@ -529,7 +443,7 @@ impl<'a> Tracer<'a> {
     fn side_faults(&self) -> Vec<usize> {
         let flow = self.flow;
         let is_shown = |node: NodeIndex| {
-            self.acts.iter().any(|((step, _), acts)| {
+            self.steps.acts.iter().any(|((step, _), acts)| {
                 let is_receiver =
                     |act: &Act| matches!(act, Act::Sent(transfer) if transfer.to == node);
                 flow[*step].node == node || acts.iter().any(is_receiver)
@@ -540,13 +454,13 @@ impl<'a> Tracer<'a> {
         let mut add = |faults: &[usize], is_direct: bool| {
             faults.iter().for_each(|fault| *touches.entry(*fault).or_default() |= is_direct);
         };
-        for message in self.messages.iter().map(|id| &flow[*id]) {
+        for message in self.steps.messages.iter().map(|id| &flow[*id]) {
             add(&message.faults, matters(message.from) && matters(message.to));
             for step in message.received.iter().chain([&message.sent]) {
                 add(&flow[*step].faults, matters(flow[*step].node));
             }
         }
-        for step in self.steps.iter().map(|id| &flow[*id]) {
+        for step in self.steps.included.iter().map(|id| &flow[*id]) {
             add(&step.faults, matters(step.node));
         }
         touches.into_iter().filter(|(_, is_direct)| !is_direct).map(|(fault, _)| fault).collect()
@@ -556,9 +470,9 @@ impl<'a> Tracer<'a> {
     fn faults(&self) -> Vec<usize> {
         let flow = self.flow;
         let run = flow.timeline.run;
-        let mut steps = self.steps.clone();
+        let mut steps = self.steps.included.clone();
         let mut faults = BTreeSet::new();
-        for message in self.messages.iter().map(|id| &flow[*id]) {
+        for message in self.steps.messages.iter().map(|id| &flow[*id]) {
             faults.extend(&message.faults);
             steps.extend(message.received.iter().chain([&message.sent]));
         }

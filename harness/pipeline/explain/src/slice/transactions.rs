@@ -15,7 +15,7 @@ pub(super) fn are_transactions(tracer: &Tracer<'_>) -> bool {
 pub(super) fn show(tracer: &mut Tracer<'_>) {
     let flow = tracer.flow;
     for transaction in named(flow.timeline.run, tracer.anomaly) {
-        tracer.include_operation(transaction, flow.first_step_from(u64::MAX));
+        tracer.include_operation(transaction, flow.end());
         if let Some(visit) = flow.visits(transaction).first() {
             tracer.show_answer(transaction, visit);
         }

@@ -5,9 +5,10 @@ use wrack_checkers::explanation::is_excess;
 use wrack_history::Operation;
 use wrack_history::slice::Finding;
 
+use super::conclusion::{Conclude, Conclusion};
 use super::content::{changed_field, names_key, plain_fields};
 use super::flow::{Flow, MessageId, StepId, Trigger};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 
 /// Equal calls stand out only if at most one in so many has a twin. Otherwise their numbers are amounts, and not totals.
 const RARE_ONE_IN: usize = 4;
@@ -21,7 +22,7 @@ struct Write {
     call: MessageId,
 }
 
-pub(super) fn follow(tracer: &mut Tracer<'_>, answer: &Operation) -> Option<Conclusion> {
+pub(super) fn follow(tracer: &Tracer<'_>, answer: &Operation) -> Option<Conclusion> {
     let flow = tracer.flow;
     let source = flow.visits(answer).pop()?;
     let is_write = |Write { arrival, call }: &Write| {
@@ -49,20 +50,21 @@ pub(super) fn follow(tracer: &mut Tracer<'_>, answer: &Operation) -> Option<Conc
     let lost_update = twins.iter().copied().find(|(first, _)| are_rare && has_reply(*first));
     let (first, second) = if is_excess(tracer.anomaly) { retry } else { lost_update.or(retry) }?;
 
-    tracer.show_answer(answer, &source);
-    tracer.show_arrival(first.arrival, None);
+    let mut steps = tracer.blank();
+    steps.show_answer(answer, &source);
+    steps.show_arrival(first.arrival, None);
     if !has_reply(first) {
-        flow[first.call].replies.iter().for_each(|lost| tracer.show_sending(*lost, None));
+        flow[first.call].replies.iter().for_each(|lost| steps.show_sending(*lost, None));
     }
-    tracer.show_restart(source.node, first.arrival, second.arrival);
-    tracer.show_arrival(second.arrival, None);
+    steps.show_restart(source.node, first.arrival, second.arrival);
+    steps.show_arrival(second.arrival, None);
     let finding = Finding::CalledTwice {
         node: source.node,
         kind: flow[first.call].name().clone(),
         has_replied: has_reply(first),
         changed: changed_field(flow[first.call].term(), flow[second.call].term()),
     };
-    Some(finding.unverified())
+    Some(finding.unverified().showing(steps))
 }
 
 /// The write that repeats a call, among the `later` ones: an identical call, or else a similar one that its sender made on a timer.

@@ -3,18 +3,16 @@
 use wrack_history::Operation;
 use wrack_history::slice::Finding;
 
+use super::conclusion::{Conclude, Conclusion};
 use super::flow::StepId;
 use super::missed::COPIES_MAX;
-use super::spread::{Spread, stored_value};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::spread::{Spread, has_value_of, stored_value};
+use super::tracer::Tracer;
 use super::unfinished::is_refused;
 
 /// Whether a read returned the value of a change.
 pub(super) fn shows(tracer: &Tracer<'_>, read: &Operation, change: &Operation) -> bool {
-    let value = stored_value(change);
-    let has_value =
-        read.result == *value || read.result.as_list().is_some_and(|all| all.contains(value));
-    has_value && stores_value(tracer, change) && tracer.only_reads(read)
+    has_value_of(read, change) && stores_value(tracer, change) && tracer.only_reads(read)
 }
 
 /// Whether an operation stores its argument. In an architecture, every change does, whatever its endpoint is called.
@@ -76,11 +74,7 @@ pub(super) fn published_early(
                 Finding::Premature { node: sender, copy: flow[message].to, change: change.id };
             return Some(finding.blaming(flow[message].sent));
         }
-        let mut earlier = flow.carrying(change.id);
-        message = earlier.rfind(|it| {
-            flow[*it].to == sender
-                && flow[*it].arrival().is_some_and(|step| step <= flow[message].sent)
-        })?;
+        message = flow.delivery(change.id, sender, flow[message].sent)?;
     }
     None
 }

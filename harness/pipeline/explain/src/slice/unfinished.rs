@@ -7,13 +7,14 @@ use wrack_history::slice::Finding;
 use wrack_history::{Fact, FactRecord, Operation, Outcome};
 
 use super::behind::healthy;
+use super::conclusion::{Conclude, Conclusion};
 use super::content::{has_value, number, numbers};
 use super::flow::{Flow, Hop, MessageId, StepId, Trigger};
 use super::frontier::Missing;
 use super::missed::Miss;
-use super::patterns::{NEVER_FINISHED, first_match};
+use super::patterns::{Situation, first_match};
 use super::queues::{discarded, has_expired, is_fetch, may_have_confirmed, not_resumed};
-use super::tracer::{Conclude, Conclusion, Tracer};
+use super::tracer::Tracer;
 
 /// A crash within this time of a step may have cut its work short.
 pub(super) const SOON_NS: u64 = SECOND / 10;
@@ -41,7 +42,7 @@ pub(super) fn follow<'a>(
         show_request(tracer, request);
         return None;
     };
-    let end = flow.first_step_from(u64::MAX);
+    let end = flow.end();
     // What is missing here is the change's undoing or its decision, and no pattern follows those.
     if is_refused(change) || due.is_some_and(|due| matches!(due.fact, Fact::Prepared { .. })) {
         if let Some(visit) = flow.visits(change).first() {
@@ -55,7 +56,7 @@ pub(super) fn follow<'a>(
     if !flow.follows(change, u64::MAX) {
         return None;
     }
-    if let Some(conclusion) = first_match(NEVER_FINISHED, tracer, &miss) {
+    if let Some(conclusion) = first_match(tracer, Situation::NeverFinished(&miss)) {
         return Some(conclusion);
     }
     let healthy = healthy(tracer, change);
@@ -85,13 +86,11 @@ fn show_request(tracer: &mut Tracer<'_>, request: MessageId) {
     let (node, sent) = (flow[request].from, flow[request].sent);
     let soon = flow.first_step_from(flow[sent].ns + SOON_NS);
     tracer.include_silence(node, sent, soon);
-    if let Some(crash) = flow.first(Trigger::Crash, node, sent..soon) {
-        tracer.show_life(crash);
-    }
+    tracer.show_crash(node, sent..soon);
 }
 
 /// The last node that was sent the change never confirmed it and did nothing with it, so its sender should have tried again.
-pub(super) fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusion> {
+pub(super) fn unconfirmed<'a>(tracer: &Tracer<'a>, miss: &Miss<'a>) -> Option<Conclusion> {
     let flow = tracer.flow;
     let change = miss.change.id;
     let last = flow
@@ -109,35 +108,34 @@ pub(super) fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Optio
         return None;
     }
     let arrival = flow[last].arrival();
+    let mut steps = tracer.blank();
     if let Some(arrival) = arrival {
         let soon = flow.first_step_from(flow[arrival].ns + SOON_NS);
         let is_hit =
             |step: &StepId| flow[*step].trigger == Trigger::Crash || !flow[*step].faults.is_empty();
         let hit = flow.steps_of(receiver, arrival..soon).find(is_hit);
-        tracer.include_silence(receiver, arrival, soon);
+        steps.include_silence(receiver, arrival, soon);
         // Without a fault, a receiver that need not reply may have dropped the change itself.
         (hit.is_some() || !flow[last].faults.is_empty() || flow[last].call_number().is_some())
             .then_some(())?;
-        flow.first(Trigger::Crash, receiver, arrival..soon)
-            .iter()
-            .for_each(|crash| tracer.show_life(*crash));
+        steps.show_crash(receiver, arrival..soon);
     }
-    tracer.show_sending(last, Some(change));
+    steps.show_sending(last, Some(change));
     let gave_up = gave_up(flow, last);
     let not_retried =
         Finding::NotRetried { node, receiver, change, has_arrived: arrival.is_some() };
-    if let Some(conclusion) = discarded(tracer, miss.change) {
+    if let Some(mut conclusion) = discarded(tracer, miss.change) {
         // Unless the sender crashed, ran out of time or fetched its work again, it had moved on and let the queue remove the change.
         let soon = flow.first_step_from(flow[gave_up].ns + SOON_NS);
         let has_moved_on = flow.first(Trigger::Crash, node, sent..soon).is_none()
             && !has_expired(flow, miss.change)
             && may_have_confirmed(flow, miss.change, sent)
             && !flow[gave_up].sent.iter().any(|it| is_fetch(flow, miss.change, *it));
-        return Some(if conclusion.has_step() || !has_moved_on {
-            conclusion
-        } else {
-            not_retried.blaming(gave_up)
-        });
+        if conclusion.mistake.is_some() || !has_moved_on {
+            return Some(conclusion.showing(steps));
+        }
+        steps.adopt(&mut conclusion);
+        return Some(not_retried.blaming(gave_up).showing(steps));
     }
     // A node that fetches its work, and restarts before it is done, should fetch the same work again.
     let (_, source) =
@@ -150,12 +148,17 @@ pub(super) fn unconfirmed<'a>(tracer: &mut Tracer<'a>, miss: &Miss<'a>) -> Optio
     // A call that timed out without another attempt had been given up before the crash.
     let boot = boot.filter(|_| gave_up == sent);
     if let Some((source, boot)) = source.filter(|it| flow[*it].call.is_some()).zip(boot) {
-        tracer.show_restart(node, sent, boot);
-        tracer.show_life(boot);
-        return Some(Finding::Unresumed { node, source: flow[source].from, change }.blaming(boot));
+        steps.show_restart(node, sent, boot);
+        steps.show_life(boot);
+        return Some(
+            Finding::Unresumed { node, source: flow[source].from, change }
+                .blaming(boot)
+                .showing(steps),
+        );
     }
     // A sender that had stored the change should have sent it again after its restart.
-    Some(not_retried.blaming(not_resumed(tracer, miss.change, node).unwrap_or(gave_up)))
+    let mistake = not_resumed(&mut steps, miss.change, node).unwrap_or(gave_up);
+    Some(not_retried.blaming(mistake).showing(steps))
 }
 
 /// The step in which the sender of a call stopped waiting for the reply. For any other message, that is when it was sent.
@@ -187,11 +190,12 @@ fn follow_missing_hop<'a>(
             holders.rfind(|node| flow.are_alike(*node, flow[example].from))?
         }
     };
-    let end = flow.first_step_from(u64::MAX);
+    let end = flow.end();
     let got = miss.spread.arrivals(sender, attempt.map_or(end, |it| flow[it].sent)).next_back()?;
-    if let Some(conclusion) = discarded(tracer, change) {
+    if let Some(mut conclusion) = discarded(tracer, change) {
+        tracer.adopt(&mut conclusion);
         // A queue is right to remove a change that it has passed on.
-        return Some(conclusion).filter(Conclusion::is_cause);
+        return conclusion.is_cause.then_some(conclusion);
     }
     if let Some(attempt) = attempt.filter(|attempt| flow[*attempt].call.is_none()) {
         tracer.show_sending(attempt, Some(change.id));
@@ -345,7 +349,7 @@ fn follow_last_holder<'a>(
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
     let change = miss.change;
-    let end = flow.first_step_from(u64::MAX);
+    let end = flow.end();
     let last = flow.carrying(change.id).rfind(|it| flow[*it].arrival().is_some())?;
     let node = flow[last].to;
     let got = *flow[last].received.last()?;

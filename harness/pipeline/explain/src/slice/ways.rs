@@ -76,10 +76,11 @@ fn show_obstacles(tracer: &mut Tracer<'_>, missing: Missing<'_>, until: StepId) 
 fn show_operations(tracer: &mut Tracer<'_>, nodes: &BTreeSet<NodeIndex>, until: StepId) -> bool {
     let flow = tracer.flow;
     let named = tracer.anomaly.operations.iter().filter_map(|id| tracer.operation(*id));
-    let mut operations = tracer.followed.clone();
+    let mut operations =
+        Vec::from_iter(tracer.followed().iter().filter_map(|id| tracer.operation(*id)));
     // The anomaly of an outage names many requests that waited alike.
     if tracer.wait.is_none() && operations.len() < 2 {
-        operations.extend(named.filter(|it| tracer.followed.iter().all(|own| own.id != it.id)));
+        operations.extend(named.filter(|it| !tracer.followed().contains(&it.id)));
     }
     let mut ways = Vec::from_iter(operations.into_iter().take(OPERATIONS_MAX).map(|operation| {
         (operation, one_for_each_hop(flow, messages_of(tracer, operation, until), nodes))
@@ -122,9 +123,9 @@ fn show_prompt(tracer: &mut Tracer<'_>, step: StepId) {
     let begun = flow.begun_by(step);
     let Some(message) = flow[begun].message() else { return };
     let carried = flow[message].operations;
-    let own = tracer.followed.iter().map(|operation| operation.id).find(|id| carried.contains(id));
+    let own = tracer.followed().iter().copied().find(|id| carried.contains(id));
     // A sync may have begun for another request.
-    let is_for_others = own.is_none() && !carried.is_empty() && !tracer.followed.is_empty();
+    let is_for_others = own.is_none() && !carried.is_empty() && !tracer.followed().is_empty();
     if begun != step && !is_for_others && tracer.event_count() < EVENTS_MAX {
         tracer.show_arrival(begun, own);
     }
@@ -262,9 +263,5 @@ fn show_hop(tracer: &mut Tracer<'_>, message: MessageId, operation: Option<u64>)
         let is_tagged = |it: MessageId| flow[it].operations.contains(id);
         is_tagged(message) || call.is_some_and(is_tagged)
     };
-    let operation = operation.filter(is_about);
-    match flow[message].arrival() {
-        Some(arrival) => tracer.show_arrival(arrival, operation),
-        None => tracer.show_sending(message, operation),
-    }
+    tracer.show_message(message, operation.filter(is_about));
 }
