@@ -29,9 +29,10 @@ pub fn differences(a: &Run, b: &Run) -> Vec<String> {
     field("engine", &a.engine, &b.engine);
     field("verdict", &a.verdict, &b.verdict);
     field("trace hash", &a.trace_hash, &b.trace_hash);
-    lines.extend(of_names("guarantee", &judged(a), &judged(b)));
-    lines.extend(of_names("fault", &faults(a), &faults(b)));
-    lines.extend(operations(a, b));
+    lines.extend(compare("guarantee", [a, b].map(judged), String::clone, "none"));
+    lines.extend(compare("fault", [a, b].map(faults), String::clone, "none"));
+    let name = |(number, client): &(u64, u32)| format!("{number} of client {client}");
+    lines.extend(compare("operation", [a, b].map(operations), name, "not invoked"));
     // The version can explain a difference, but is none.
     if !lines.is_empty() && a.wrack_version != b.wrack_version {
         lines.insert(0, format!("version of Wrack: {} | {}", a.wrack_version, b.wrack_version));
@@ -88,50 +89,34 @@ fn fault_words(fault: &ResolvedFault) -> String {
     format!("{kind} ({detail}) from {from} to {to}, {effect} {unit}")
 }
 
-/// The differences between two lists of named items.
-fn of_names(what: &str, a: &BTreeMap<String, String>, b: &BTreeMap<String, String>) -> Vec<String> {
-    let names: BTreeSet<&String> = a.keys().chain(b.keys()).collect();
-    let differ: Vec<&String> =
-        names.into_iter().filter(|name| a.get(*name) != b.get(*name)).collect();
-    let words = |of: &BTreeMap<String, String>, name: &String| {
-        of.get(name).cloned().unwrap_or_else(|| "none".into())
-    };
-    let shown = differ.iter().take(SHOWN_MAX);
-    let line = |name: &&String| format!("{what} {name}: {} | {}", words(a, name), words(b, name));
-    let mut lines: Vec<String> = shown.map(line).collect();
-    lines.extend(more(differ.len(), &format!("{what}s")));
+/// The items that differ between two runs. `absent` stands for an item that a run lacks.
+fn compare<K: Ord>(
+    what: &str,
+    [a, b]: [BTreeMap<K, String>; 2],
+    name: impl Fn(&K) -> String,
+    absent: &str,
+) -> Vec<String> {
+    let keys = BTreeSet::from_iter(a.keys().chain(b.keys()));
+    let differing = Vec::from_iter(keys.into_iter().filter(|key| a.get(*key) != b.get(*key)));
+    let mut lines = Vec::new();
+    for key in differing.iter().take(SHOWN_MAX) {
+        let [one, other] = [&a, &b].map(|items| items.get(*key).map_or(absent, String::as_str));
+        lines.push(format!("{what} {}: {one} | {other}", name(key)));
+    }
+    if differing.len() > SHOWN_MAX {
+        lines.push(format!("… {} more {what}s differ", differing.len() - SHOWN_MAX));
+    }
     lines
 }
 
-fn more(count: usize, what: &str) -> Option<String> {
-    (count > SHOWN_MAX).then(|| format!("… {} more {what} differ", count - SHOWN_MAX))
-}
-
-/// Compares operations with the same client and number.
-fn operations(a: &Run, b: &Run) -> Vec<String> {
-    let by_name = |run: &Run| -> BTreeMap<(u64, u32), String> {
-        let one = |one: &Operation| {
-            let number = one.id / u64::from(run.clients.max(1));
-            let (at, words) = (seconds(one.invoke.ns), sentence(one, run));
-            ((number, one.client(run.clients)), format!("{at} {words}"))
-        };
-        run.history.operations.iter().map(one).collect()
+/// The operations of a run, by their number and their client.
+fn operations(run: &Run) -> BTreeMap<(u64, u32), String> {
+    let one = |one: &Operation| {
+        let number = one.id / u64::from(run.clients.max(1));
+        let words = format!("{} {}", seconds(one.invoke.ns), sentence(one, run));
+        ((number, one.client(run.clients) + 1), words)
     };
-    let (here, there) = (by_name(a), by_name(b));
-    let names: BTreeSet<&(u64, u32)> = here.keys().chain(there.keys()).collect();
-    let differ: Vec<_> =
-        names.into_iter().filter(|name| here.get(*name) != there.get(*name)).collect();
-    let words = |of: &BTreeMap<(u64, u32), String>, name: &(u64, u32)| {
-        of.get(name).cloned().unwrap_or_else(|| "not invoked".into())
-    };
-    let line = |name: &&(u64, u32)| {
-        let (number, client) = (name.0, name.1 + 1);
-        let (one, other) = (words(&here, name), words(&there, name));
-        format!("operation {number} of client {client}: {one} | {other}")
-    };
-    let mut lines: Vec<String> = differ.iter().take(SHOWN_MAX).map(line).collect();
-    lines.extend(more(differ.len(), "operations"));
-    lines
+    run.history.operations.iter().map(one).collect()
 }
 
 #[cfg(test)]

@@ -160,6 +160,13 @@ impl<'a> Timeline<'a> {
         self.takeovers(ns.max(1)..=u64::MAX).next().is_some()
     }
 
+    /// The failpoint of a design at which a node stopped at this time.
+    pub(crate) fn failpoint(&self, node: NodeIndex, ns: u64) -> Option<&'a SmolStr> {
+        let (.., name) =
+            self.trace.failpoints.iter().find(|(at_ns, at, _)| (*at_ns, *at) == (ns, node))?;
+        Some(name)
+    }
+
     /// The fact by which a node took a role.
     pub(crate) fn role_record(&self, role: Role<'_>) -> FactRecord {
         let fact = Fact::Role { role: role.name.clone(), epoch: role.epoch };

@@ -138,8 +138,7 @@ fn of_second_run(
     limit: Limit<'_>,
     why: Option<Vec<Cause>>,
 ) -> Option<Picture> {
-    let Case { scenario, design: entry, .. } = case;
-    let drawn = swarm::draw(scenario, entry, run.seed);
+    let drawn = swarm::draw(case.scenario, case.design, run.seed);
     let scenario = drawn.as_ref();
     let case = Case { scenario, ..case };
     let explained = explained(run);
@@ -161,8 +160,12 @@ fn of_second_run(
     };
     let SecondRun { data, trace, usage, call_graph } = second?;
     // A stored result lacks the parts of its architecture.
-    let graph = call_graph.filter(|_| run.call_graph.is_none());
-    let with_graph = graph.map(|graph| Run { call_graph: Some(graph.into()), ..run.clone() });
+    let with_graph = match call_graph {
+        Some(graph) if run.call_graph.is_none() => {
+            Some(Run { call_graph: Some(graph.into()), ..run.clone() })
+        }
+        _ => None,
+    };
     let run = with_graph.as_ref().unwrap_or(run);
     let trials = trials.with_run(run);
     let facts = &data.facts;

@@ -94,7 +94,7 @@ pub(crate) fn derive(flow: &mut Flow<'_>, anomaly: &Anomaly, origin: Origin) -> 
     }
     // What never happened is dated by the event that required it, and a later fault may have prevented it.
     let is_event = conflict.is_some_and(|conflict| conflict.offending.is_some());
-    let until_ns = anomaly.at_ns.filter(|_| is_event).unwrap_or(u64::MAX);
+    let until_ns = if is_event { anomaly.at_ns.unwrap_or(u64::MAX) } else { u64::MAX };
     if let (None, Some(missing)) = (&conclusion, tracer.missing) {
         conclusion = frontier::follow(&mut tracer, missing);
     }

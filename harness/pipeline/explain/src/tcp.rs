@@ -38,7 +38,9 @@ impl<'a> TcpReruns<'a> {
     /// The first behaviours without which the run is good.
     pub fn needed(&mut self, is_good: impl Fn(&Run) -> bool) -> Option<&'static [TcpBehaviour]> {
         let mut is_good_without = |omitted| self.without(omitted).is_some_and(&is_good);
-        is_good_without(TcpBehaviour::ALL).then_some(())?;
+        if !is_good_without(TcpBehaviour::ALL) {
+            return None;
+        }
         SUSPECTS.into_iter().find(|omitted| is_good_without(omitted))
     }
 

@@ -79,18 +79,18 @@ pub(crate) fn find_within(run: &Run, case: Case<'_>, limit: Limit<'_>) -> Vec<Ca
     let judged = lacks_conflicts.then(|| with_conflicts(run, &case.run(run.seed)));
     let run = judged.as_ref().unwrap_or(run);
     let Some(traced) = runs::again(case, run) else { return untested(&Timeline::from_run(run)) };
-    let recording = &traced.recording;
-    let timeline = Timeline::new(run, &recording.facts, &recording.trace);
-    let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
+    let timeline = traced.timeline(run);
+    let mut flow = Flow::new(&timeline, &traced.recording.effects, &traced.windows);
     let is_built_in = !case.design.is_service && case.design.own.is_empty();
     let origin = if is_built_in { Origin::BuiltIn } else { Origin::Unknown };
     let mut causes = causes_in(&mut flow, &mut Needed::new(case, &timeline, limit), origin);
     if let Some(mut reruns) = TcpReruns::new(case, run, limit) {
         causes.iter_mut().for_each(|cause| reruns.add_finding(cause));
     }
-    for cause in
-        causes.iter_mut().take_while(|_| case.variant.anomaly.is_some() && !limit.is_over())
-    {
+    for cause in &mut causes {
+        if case.variant.anomaly.is_none() || limit.is_over() {
+            break;
+        }
         let anomaly = run.anomalies().nth(cause.anomalies[0] as usize);
         cause.account.documented_bug =
             anomaly.and_then(|anomaly| documented_bug(case, run, anomaly));
@@ -123,9 +123,8 @@ pub fn slice_of(
         Some(room_ns) => Traced::record(case, run, runs::around_anomalies(run, room_ns))?,
         None => runs::again(case, run)?,
     };
-    let recording = &traced.recording;
-    let timeline = Timeline::new(run, &recording.facts, &recording.trace);
-    let mut flow = Flow::new(&timeline, &recording.effects, &traced.windows);
+    let timeline = traced.timeline(run);
+    let mut flow = Flow::new(&timeline, &traced.recording.effects, &traced.windows);
     Some(slice::derive(&mut flow, anomaly, origin))
 }
 
@@ -209,12 +208,14 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, origin: Origin) -> Ve
         let place = cause::place(run, listed).expect("it is an anomaly of the run");
         let anomaly = &identity::first_harm(listed, run);
         let mut slice = (!is_observed).then(|| slice::derive(flow, listed, origin));
-        let touched = slice.as_ref().filter(|_| flow.shows_disks).map(|slice| &slice.faults[..]);
+        let touched = match &slice {
+            Some(slice) if flow.shows_disks => Some(&slice.faults[..]),
+            _ => None,
+        };
         let finding = slice.as_ref().and_then(|slice| slice.finding.as_ref()).map(discriminant);
         // The same mistake under the same faults needs no reruns of its own.
-        let likeness = touched
-            .filter(|_| finding.is_some())
-            .map(|faults| (&listed.code, finding, faults.to_vec()));
+        let likeness =
+            touched.zip(finding).map(|(faults, finding)| (&listed.code, finding, faults.to_vec()));
         if let Some((_, index)) = alike.iter().find(|(other, _)| likeness.as_ref() == Some(other)) {
             causes[*index].1.anomalies.push(place);
             continue;
@@ -229,7 +230,7 @@ fn causes_in(flow: &mut Flow<'_>, reruns: &mut dyn Reruns, origin: Origin) -> Ve
         let aside =
             slice.as_ref().map(|slice| blame.set_aside(&slice.side_faults)).unwrap_or_default();
         let confirmed = confirm::confirm(timeline, anomaly, &blame, &mut seen);
-        let mut context = AnomalyContext::new(timeline, anomaly, (&blame, &confirmed));
+        let mut context = AnomalyContext::new(timeline, anomaly, &blame, &confirmed);
         (context.race, context.stall) = stalled::find(&context, &mut seen);
         if is_observed && rules::has_untested_overlaps(&context) && serial::is_affordable(run) {
             let faults = Trial::with(blame.needed().iter().copied());

@@ -55,7 +55,7 @@ impl View {
             keys: named.iter().map(|one| one.key.clone()).chain(key).collect(),
             versions: false,
             trace: false,
-            of_nodes: anomaly.filter(|_| named.is_empty()).cloned(),
+            of_nodes: if named.is_empty() { anomaly.cloned() } else { None },
         }
     }
 

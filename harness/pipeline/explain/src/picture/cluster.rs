@@ -11,7 +11,7 @@ use wrack_history::trace::Trace;
 use wrack_history::{Anomaly, Fact, FactRecord, NodeIndex, Operation, Run, SmolStr};
 use wrack_plain_text::summary;
 
-use crate::narrator::Timeline;
+use crate::narrator::{Timeline, named};
 
 /// A successful operation, and the node that answered it.
 type Response<'a> = (NodeIndex, &'a Operation);
@@ -22,9 +22,10 @@ pub(super) fn collect(run: &Run, facts: &[FactRecord], trace: Option<&Trace>) ->
     let at_ns = anomaly.and_then(|anomaly| anomaly.at_ns).unwrap_or(run.phases.end_ns);
     let queues = queues::sample(facts, run.phases.end_ns, at_ns);
     let mut cluster = Cluster { queues, ..Cluster::default() };
-    if let Some(anomaly) = anomaly.filter(|_| !has_unrelated_data(run, facts)) {
-        let named =
-            Vec::from_iter(anomaly.operations.iter().filter_map(|id| run.history.operation(*id)));
+    if let Some(anomaly) = anomaly
+        && !has_unrelated_data(run, facts)
+    {
+        let named = Vec::from_iter(named(run, anomaly));
         let responses = responses(run, trace);
         if let Some(key) = affected_key(anomaly, &named) {
             cluster.replicas = replicas::follow(run, facts, &responses, key, at_ns);

@@ -36,7 +36,7 @@ struct Sampled {
 pub(super) fn charts(trials: &Trials<'_>, facts: &[FactRecord]) -> Vec<ObjectiveChart> {
     let Trials { run, case, .. } = *trials;
     let chart = |(place, one): (usize, &Sampled)| {
-        let samples = one.samples.as_ref().filter(|_| one.slo.measured.is_some());
+        let samples = if one.slo.measured.is_some() { one.samples.as_ref() } else { None };
         let curve = samples.map(|samples| samples.curve(run.phases.end_ns));
         if one.slo.met != Some(false) {
             return ObjectiveChart { curve, ..ObjectiveChart::default() };
@@ -49,8 +49,10 @@ pub(super) fn charts(trials: &Trials<'_>, facts: &[FactRecord]) -> Vec<Objective
 /// The SLO whose requests or changes explain this one. An endpoint of an architecture is stale because of the replicas that it
 /// reads, or else because of the queue that feeds its data. `None` if it depends on neither.
 fn behind(slo: &Objective, case: Case<'_>) -> Option<Objective> {
-    let architecture =
-        case.scenario.architecture.as_ref().filter(|_| slo.metric == MetricId::Staleness);
+    if slo.metric != MetricId::Staleness {
+        return Some(slo.clone());
+    }
+    let architecture = case.scenario.architecture.as_ref();
     let endpoint =
         architecture.zip(slo.function.as_ref()).and_then(|(all, name)| all.endpoint(name));
     let Some((architecture, source)) = architecture.zip(endpoint.and_then(|it| it.returns)) else {
@@ -78,11 +80,12 @@ fn explain(
     let slo = case.scenario.slos.get(place);
     let profile = slo.map_or(Profile::Requests(BadRequest::Failed), |slo| Profile::of(slo.metric));
     let sources = MetricSources::new(run, facts);
-    let contributors = match slo.filter(|_| profile != Profile::Alerting) {
-        Some(slo) => behind(slo, case).map_or_else(Vec::new, |slo| {
-            sources.contributors(&slo, objective.slo.limit.unwrap_or(0))
-        }),
-        None => sources.all_requests(),
+    let contributors = match slo {
+        Some(slo) if profile != Profile::Alerting => behind(slo, case)
+            .map_or_else(Vec::new, |slo| {
+                sources.contributors(&slo, objective.slo.limit.unwrap_or(0))
+            }),
+        _ => sources.all_requests(),
     };
     let mut harm = Harm::new(run, contributors, &objective.losses());
     // A fault does not make an alert late.

@@ -69,12 +69,7 @@ fn monitored(case: Case<'_>, seed: u64, has_overtime: bool) -> Observation {
 /// The error budget of a run on a game day: the scenario's own, or else [`DEFAULT_ALERTING`].
 pub fn budget(scenario: &Scenario, run: &Run) -> Option<Budget> {
     let (alerting, declared) = alerting(scenario).unwrap_or((DEFAULT_ALERTING, false));
-    wrack_metrics::alerts::budget(
-        &alerting,
-        declared,
-        run,
-        (run.phases.end_ns / Sampling::COUNT).max(1),
-    )
+    wrack_metrics::alerts::budget(&alerting, declared, run, step_ns(run))
 }
 
 /// The same with alerts that do not depend on the future, if the scenario says how many requests there were before the run.
@@ -87,8 +82,12 @@ fn live_budget(scenario: &Scenario, run: &Run) -> Option<Budget> {
         scenario.workload.rate_per_kilosecond,
         &alerting,
         run,
-        (run.phases.end_ns / Sampling::COUNT).max(1),
+        step_ns(run),
     )
+}
+
+fn step_ns(run: &Run) -> u64 {
+    (run.phases.end_ns / Sampling::COUNT).max(1)
 }
 
 /// What each node holds under a key just before this time, as far as its reports and its responses show.

@@ -24,10 +24,9 @@ pub(super) fn from_facts(facts: &[FactRecord], run: &Run, step_ns: u64) -> Vec<S
     for metric in LAGS {
         let mut delays = sources.delays(metric);
         // One line stands for the events of all copies.
-        delays
-            .iter_mut()
-            .filter(|_| metric != MetricId::ReplicaLag)
-            .for_each(|one| one.node = None);
+        if metric != MetricId::ReplicaLag {
+            delays.iter_mut().for_each(|one| one.node = None);
+        }
         for of_node in delays.chunk_by(|one, next| one.node == next.node).take(NODES_MAX) {
             let points = sources.lags(metric, Fold::LARGEST, of_node).curve(end_ns).points;
             let both = with_gaps(metric.name(), Unit::Ns, &points).into_iter();

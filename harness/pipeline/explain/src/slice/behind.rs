@@ -35,23 +35,30 @@ impl<'a> Miss<'a> {
                 && flow.is_server(message.from)
                 && !self.spread.is_request(*id)
         });
-        let end = flow.end();
-        let late = self.spread.arrival(node, end);
-        lost.iter().for_each(|lost| tracer.show_sending(*lost, Some(change)));
+        let late = self.spread.arrival(node, flow.end());
+        if let Some(lost) = lost {
+            tracer.show_sending(lost, Some(change));
+        }
 
         let situation = Situation::NotArrived { miss: self, node, until, lost };
         if let Some(conclusion) = first_match(tracer, situation) {
             return Some(conclusion);
         }
-        late.iter().for_each(|late| tracer.show_arrival(*late, Some(change)));
+        if let Some(late) = late {
+            tracer.show_arrival(late, Some(change));
+        }
         // A node that received the change in time, and failed to store it, was not behind.
-        late.is_none_or(|step| step > until).then_some(())?;
+        if late.is_some_and(|step| step <= until) {
+            return None;
+        }
         let read = self.read?;
         let source = self.reads.last()?;
         let is_cached = source.node == node && tracer.is_cached(read, source);
         let arrived_ns = late.map(|step| flow[step].ns);
         let receipt = self.receipt(tracer, node, until);
-        receipt.iter().for_each(|receipt| tracer.show_arrival(*receipt, Some(change)));
+        if let Some(receipt) = receipt {
+            tracer.show_arrival(receipt, Some(change));
+        }
         let had_received = receipt.is_some();
         let was_lost = lost.is_some() && !had_received;
         let behind =
@@ -97,9 +104,14 @@ impl<'a> Miss<'a> {
         // After such a long time, the mistake is that nothing sent the change again, which may have been the job of any node.
         let is_final_read = read.invoke.ns >= flow.timeline.run.phases.quiet_end_ns;
         if late.is_none() && !is_cached && (is_final_read || allows_lag_or_repair(tracer)) {
-            let wait_ns = lost.filter(|_| was_lost).map(|lost| flow[until].ns - flow.sent_ns(lost));
-            let finding =
-                wait_ns.map_or(behind, |wait_ns| Finding::NotRepaired { node, change, wait_ns });
+            let finding = match lost {
+                Some(lost) if was_lost => Finding::NotRepaired {
+                    node,
+                    change,
+                    wait_ns: flow[until].ns - flow.sent_ns(lost),
+                },
+                _ => behind,
+            };
             return Some(finding.without_step());
         }
         Some(behind.blaming(until))
@@ -141,20 +153,20 @@ impl<'a> Miss<'a> {
         let mut deliveries = flow.carrying(self.change.id).filter(|it| flow[*it].to == copy);
         let (node, arrival) =
             deliveries.find_map(|it| Some((flow[it].from, flow[it].arrival()?)))?;
-        (flow.is_server(node) && self.writes.iter().all(|visit| visit.node != node))
-            .then_some(())?;
+        if !flow.is_server(node) || self.writes.iter().any(|visit| visit.node == node) {
+            return None;
+        }
         let middle = flow.first_step_from(flow[acknowledged].ns.midpoint(flow[until].ns));
         let stop = flow.steps_of(node, ..until).next_back().filter(|step| *step < middle)?;
         let is_paused = flow[stop].trigger == Trigger::Pause;
-        (is_paused || flow[stop].trigger == Trigger::Crash).then_some(())?;
+        if !is_paused && flow[stop].trigger != Trigger::Crash {
+            return None;
+        }
         let mut steps = tracer.blank();
         steps.show_life(stop);
         steps.show_arrival(arrival, Some(self.change.id));
-        Some(
-            Finding::HeldUp { node, change: self.change.id, copy, is_paused }
-                .without_step()
-                .showing(steps),
-        )
+        let finding = Finding::HeldUp { node, change: self.change.id, copy, is_paused };
+        Some(finding.without_step().showing(steps))
     }
 
     /// Whether this node and the one that decided the change both act as the key's owner. The trace does not say which may.
@@ -221,22 +233,22 @@ impl<'a> Miss<'a> {
             return Some(early(visit.node).blaming(visit.answered).showing(steps));
         }
         // The change is gone for good if the only node that had it lost it.
-        let end = flow.end();
-        self.spread.arrival(copy, end).is_none().then_some(())?;
+
         let has_left = self
             .spread
             .messages
             .iter()
             .any(|it| flow[*it].from == decider.node && flow[*it].arrival().is_some());
-        (!has_left).then_some(())?;
+        if has_left || self.spread.arrival(copy, flow.end()).is_some() {
+            return None;
+        }
         let lost = flow.first(Trigger::Crash, decider.node, decider.answered..until)?;
         let written = flow
             .steps_of(decider.node, decider.asked..=decider.answered)
             .find(|step| flow[*step].has_written);
-        written
-            .and_then(|step| flow[step].synced_by)
-            .is_none_or(|step| step > lost)
-            .then_some(())?;
+        if written.and_then(|step| flow[step].synced_by).is_some_and(|step| step <= lost) {
+            return None;
+        }
         self.lost_in_crash(tracer, decider.node, until)
     }
 
@@ -253,7 +265,9 @@ impl<'a> Miss<'a> {
             !flow.are_alike(store, decider.node)
                 && self.spread.arrival(store, flow[*reply].sent).is_some()
         };
-        (!decider.replies.iter().any(is_stored)).then_some(())?;
+        if decider.replies.iter().any(is_stored) {
+            return None;
+        }
         let later = timeline.takeovers(role.since_ns..=until_ns);
         let mut successors =
             later.filter(|other| other.name == role.name && other.epoch > role.epoch);
@@ -263,13 +277,13 @@ impl<'a> Miss<'a> {
         };
         let successor = successors.find(lacks)?;
         // A successor may load the change later, for example from a store that all holders of the role share.
-        let is_from_elsewhere =
-            |step: StepId| flow[step].message().is_none_or(|it| flow[it].from != decider.node);
-        self.spread
-            .arrivals(successor.node, until)
-            .filter(|step| flow[*step].ns >= successor.since_ns)
-            .all(|step| !is_from_elsewhere(step))
-            .then_some(())?;
+        let is_loaded = |step: StepId| {
+            flow[step].ns >= successor.since_ns
+                && flow[step].message().is_none_or(|it| flow[it].from != decider.node)
+        };
+        if self.spread.arrivals(successor.node, until).any(is_loaded) {
+            return None;
+        }
         let mut steps = tracer.blank();
         steps.show_takeover(successor, decider.node);
 
@@ -362,7 +376,9 @@ impl<'a> Miss<'a> {
             .any(|(_, it)| is_from_sender(it) && self.spread.is_in(it));
         let has_progressed =
             flow[step].facts.iter().any(|fact| matches!(fact, Fact::Replicated { .. }));
-        (has_progressed && !has_received).then_some(())?;
+        if !has_progressed || has_received {
+            return None;
+        }
         let mut steps = tracer.blank();
         steps.include_silence(node, since, step);
         steps.show_arrival(step, flow[message].operations.first().copied());

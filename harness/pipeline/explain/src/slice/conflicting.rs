@@ -192,25 +192,26 @@ pub(super) fn half_done(
     let (node, failed) = (flow[next].from, flow[next].to);
     let has_succeeded =
         flow.noting(operation.id).any(|(step, _)| flow.are_alike(flow[step].node, failed));
-    (!has_succeeded).then_some(())?;
+    if has_succeeded {
+        return None;
+    }
     let mut steps = tracer.blank();
     steps.show_sending(next, Some(operation.id));
     let error = flow[next].replies.iter().find(|reply| later.is_none() && flow[**reply].is_error());
-    error.iter().for_each(|error| steps.show_sending(**error, Some(operation.id)));
+    if let Some(error) = error {
+        steps.show_sending(*error, Some(operation.id));
+    }
     let given_up = flow.first_step_from(operation.complete.ns);
     steps.include_silence(failed, flow[next].sent, given_up);
     steps.show_stop(failed, given_up);
-    Some(
-        Finding::HalfDone {
-            node,
-            operation: operation.id,
-            done,
-            failed,
-            was_first: later.is_some(),
-        }
-        .without_step()
-        .showing(steps),
-    )
+    let finding = Finding::HalfDone {
+        node,
+        operation: operation.id,
+        done,
+        failed,
+        was_first: later.is_some(),
+    };
+    Some(finding.without_step().showing(steps))
 }
 
 /// A node told the client that an operation had failed, and the operation took effect in a later step.
@@ -220,9 +221,12 @@ pub(super) fn failed_too_soon(
     failed: &Operation,
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
+    if failed.outcome != Outcome::Fail {
+        return None;
+    }
     // A node may also give up on its own when some other message arrives, such as one from a new leader.
     let refusals = flow.visits(failed).into_iter().take_while(|it| flow[it.reply].is_error());
-    let decider = refusals.last().filter(|_| failed.outcome == Outcome::Fail)?;
+    let decider = refusals.last()?;
     if effect <= decider.answered {
         return None;
     }

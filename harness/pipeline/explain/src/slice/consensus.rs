@@ -41,7 +41,9 @@ pub(super) fn follow(
         }
         return Some(conclusion.showing(steps));
     }
-    matches!(record.fact, Fact::Role { .. }).then_some(())?;
+    if !matches!(record.fact, Fact::Role { .. }) {
+        return None;
+    }
     let successor = flow.timeline.exclusive_role(record.node, record.ns)?;
     steps.show_takeover(successor, flow[commit].node);
     // A restart reports again what the log still has.
@@ -68,11 +70,15 @@ fn elected_by_too_few(tracer: &Tracer<'_>, elected: StepId) -> Option<Conclusion
     let role = flow.timeline.exclusive_role(node, ns)?;
     let vote = Fact::Voted { term: role.epoch, candidate: node };
     let facts = flow.timeline.facts.iter().take_while(|record| record.ns <= ns);
-    facts.clone().any(|record| matches!(record.fact, Fact::Voted { .. })).then_some(())?;
+    if !facts.clone().any(|record| matches!(record.fact, Fact::Voted { .. })) {
+        return None;
+    }
     let voters = facts.filter(|record| record.fact == vote).map(|record| record.node);
     let votes = BTreeSet::from_iter(voters.chain([node])).len();
     let (_, members) = members(flow, elected);
-    (2 * votes <= members.len()).then_some(())?;
+    if 2 * votes > members.len() {
+        return None;
+    }
     let mut steps = tracer.blank();
     steps.show_arrival(flow.begun_by(elected), None);
     let finding = Finding::ElectedByTooFew {
@@ -98,7 +104,9 @@ fn appended_to_other_log(
     let role = flow.timeline.exclusive_role(leader, flow.sent_ns(message))?;
     let has_restarted =
         flow.first(Trigger::Boot, leader, flow.between(role.since_ns, flow[step].ns)).is_some();
-    (flow[message].from == leader && node != leader && !has_restarted).then_some(())?;
+    if flow[message].from != leader || node == leader || has_restarted {
+        return None;
+    }
     let mut steps = tracer.blank();
     steps.show_arrival(step, None);
     Some(Finding::LogsDiffer { node, leader, index }.blaming(step).showing(steps))
@@ -130,7 +138,9 @@ pub(super) fn elected_behind(
     };
     let (asked, _) = flow.prompted_by(vote).unzip();
     let mut steps = tracer.blank();
-    asked.iter().for_each(|asked| steps.show_arrival(*asked, None));
+    if let Some(asked) = asked {
+        steps.show_arrival(asked, None);
+    }
     steps.show_fact(vote, &Fact::Voted { term: role.epoch, candidate: role.node });
     finding.blaming(asked.unwrap_or(vote)).showing(steps)
 }
@@ -185,7 +195,10 @@ fn members<'a>(flow: &Flow<'a>, step: StepId) -> (Option<(StepId, &'a Fact)>, BT
     let node = flow[step].node;
     let reported = flow.facts_of(node, ..=step).rev().find_map(|(step, fact)| {
         let Fact::Custom { name, value } = fact else { return None };
-        let members = value.as_list().filter(|_| name == "members")?.iter();
+        if name != "members" {
+            return None;
+        }
+        let members = value.as_list()?.iter();
         let members = members.filter_map(|member| NodeIndex::try_from(member.as_integer()?).ok());
         Some((Some((step, fact)), members.collect()))
     });

@@ -34,7 +34,9 @@ impl<'a> Miss<'a> {
                 && writes().any(has_data)
         };
         let is_known = self.spread.is_recognisable() && self.spread.arrival(node, until).is_none();
-        (is_known && role.since_ns > flow[decider.answered].ns).then_some(())?;
+        if !is_known || role.since_ns <= flow[decider.answered].ns {
+            return None;
+        }
         let since =
             flow.first_step_from(role.since_ns.saturating_sub(SECOND)).max(decider.answered);
         let replies = flow.inbox(node, since..until).filter(|(_, it)| flow[*it].from == store);
@@ -43,10 +45,7 @@ impl<'a> Miss<'a> {
         steps.show_takeover(role, decider.node);
         steps.show_sending(reply, None);
         steps.show_arrival(loaded, None);
-        Some(
-            Finding::LoadedWithout { node, store, change: self.change.id }
-                .without_step()
-                .showing(steps),
-        )
+        let finding = Finding::LoadedWithout { node, store, change: self.change.id };
+        Some(finding.without_step().showing(steps))
     }
 }

@@ -50,16 +50,13 @@ pub(super) fn deposed(
     }
     let has_restarted = steps.show_restart(reply.from, taken, asked).is_some();
     steps.show_arrival(asked, Some(operation.id));
-    Some(
-        Finding::NotFenced {
-            node: reply.from,
-            former: node,
-            successor: successor.node,
-            has_restarted,
-        }
-        .blaming(asked)
-        .showing(steps),
-    )
+    let finding = Finding::NotFenced {
+        node: reply.from,
+        former: node,
+        successor: successor.node,
+        has_restarted,
+    };
+    Some(finding.blaming(asked).showing(steps))
 }
 
 /// A node took an exclusive role in the epoch in which the `rival` had it.
@@ -114,7 +111,10 @@ pub(super) fn not_fenced(
     }
     let has_restarted = steps.show_restart(node, first, step).is_some();
     let write = flow.inbox(node, ..=step).rfind(|(_, message)| flow[*message].from == former);
-    let arrival = write.filter(|_| node != former).map_or(step, |(arrival, _)| arrival);
+    let arrival = match write {
+        Some((arrival, _)) if node != former => arrival,
+        _ => step,
+    };
     steps.show_arrival(arrival, None);
     // A write that had to wait for the successor's write was still legal when it arrived.
     let decided = if arrival < first { step } else { arrival };

@@ -43,7 +43,10 @@ pub(super) fn follow<'a>(tracer: &Tracer<'a>, answer: &'a Operation) -> Option<C
     let source = flow.visits(answer).pop()?;
     let version = |(step, fact): (StepId, &'a Fact)| {
         let Fact::Effect { operation, key, value, position } = fact else { return None };
-        let change = tracer.operation(*operation).filter(|_| *key == answer.key)?;
+        if *key != answer.key {
+            return None;
+        }
+        let change = tracer.operation(*operation)?;
         Some(Version { step, fact, change, position: *position, value })
     };
     let versions =

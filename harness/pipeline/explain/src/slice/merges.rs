@@ -58,7 +58,9 @@ pub(super) fn follow(tracer: &Tracer<'_>) -> Option<Conclusion> {
         }
         Flaw::Sum { found, expected } => {
             let repeated = object.counted_twice(merge, found.saturating_sub(expected));
-            repeated.iter().for_each(|update| object.show_update(&mut steps, node, *update));
+            if let Some(update) = repeated {
+                object.show_update(&mut steps, node, update);
+            }
             Finding::Miscounted { node, found, expected, repeated: repeated.map(|it| it.operation) }
         }
     };
@@ -279,7 +281,9 @@ impl<'a> Object<'a> {
             updates(one) == updates(other)
                 && self.value(one, self.until_ns) != self.value(other, self.until_ns)
         };
-        (has_diverged && !self.has_lost_updates()).then_some(())?;
+        if !has_diverged || self.has_lost_updates() {
+            return None;
+        }
         let known = self.known(other, self.until_ns);
         let recent = known.iter().rev().take(RECENT_MAX);
         let pairs =

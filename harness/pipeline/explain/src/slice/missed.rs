@@ -49,7 +49,9 @@ pub(super) fn follow<'a>(
     let mut change = other;
     if let Some(other) = other.filter(|other| tracer.only_reads(other)) {
         shown_by = flow.visits(other).pop();
-        shown_by.iter().for_each(|earlier| tracer.show_answer(other, earlier));
+        if let Some(earlier) = &shown_by {
+            tracer.show_answer(other, earlier);
+        }
         change = shown_change(tracer, other, read);
     }
     let change = change.or_else(|| missing_increment(tracer, read, &source))?;
@@ -98,7 +100,9 @@ pub(super) fn follow_loss<'a>(
     let step = tracer.flow.step_of(report)?;
     let miss = Miss::new(tracer, change, step);
     tracer.missing = Some(Missing { change, step: Some(step), older: None });
-    tracer.flow.follows(change, report.ns).then_some(())?;
+    if !tracer.flow.follows(change, report.ns) {
+        return None;
+    }
     if let Some(conclusion) = first_match(tracer, Situation::Missed(&miss)) {
         return Some(conclusion);
     }
@@ -158,7 +162,10 @@ fn missing_increment<'a>(
     // If no increment can be seen to arrive, they travel in a form that Wrack does not recognise.
     let are_recognised = latest.len() == 1 || !latest.iter().all(is_missing);
     let void = oldest_first.clone().find(is_void);
-    void.or_else(|| oldest_first.clone().filter(|_| are_recognised).find(is_missing))
+    if void.is_some() || !are_recognised {
+        return void;
+    }
+    oldest_first.clone().find(is_missing)
 }
 
 impl<'a> Miss<'a> {
@@ -318,7 +325,10 @@ impl<'a> Miss<'a> {
         // The answer may rest on what other nodes said, unless they said what the answer lacks.
         let is_quorum = self.quorum_read(flow, until).is_some();
         let was_told = !is_quorum && source.replies.iter().any(|it| self.spread.has_value_in(*it));
-        (source.replies.is_empty() || was_told || is_leader && is_quorum).then_some(())?;
+        let has_decided_itself = source.replies.is_empty() || is_leader && is_quorum;
+        if !has_decided_itself && !was_told {
+            return None;
+        }
         // If the node had applied the change, something that the trace does not show may have replaced it since.
         let is_applied = |(_, fact): (_, &Fact)| match fact {
             Fact::Effect { operation, .. } => *operation == self.change.id,
@@ -343,10 +353,10 @@ impl<'a> Miss<'a> {
     /// The change was acknowledged and never took effect, although other changes do so at a node behind the one that answers.
     pub fn never_applied(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
-        let decider = self
-            .writes
-            .last()
-            .filter(|_| self.spread.effect().is_none() && flow.follows(self.change, u64::MAX))?;
+        if self.spread.effect().is_some() || !flow.follows(self.change, u64::MAX) {
+            return None;
+        }
+        let decider = self.writes.last()?;
         let healthy = healthy(tracer, self.change);
         let store = |change: &Operation| flow.first_effect(change.id).map(|step| flow[step].node);
         let copy = healthy
@@ -354,13 +364,17 @@ impl<'a> Miss<'a> {
             .find_map(|change| store(change))
             .filter(|copy| !flow.are_alike(*copy, decider.node))?;
         let has_reached = self.spread.arrival(copy, decider.answered).is_some();
-        (!has_reached && is_usual(&healthy, |change| store(change).is_some())).then_some(())?;
+        if has_reached || !is_usual(&healthy, |change| store(change).is_some()) {
+            return None;
+        }
         let end = flow.end();
         let mut sent = flow
             .carrying(self.change.id)
             .filter(|it| flow[*it].from == decider.node && flow[*it].call.is_none());
         let mut steps = tracer.blank();
-        sent.next_back().iter().for_each(|last| steps.show_sending(*last, Some(self.change.id)));
+        if let Some(last) = sent.next_back() {
+            steps.show_sending(last, Some(self.change.id));
+        }
         // The change was on its way until the copy applied a later one.
         let is_later = |(_, fact): &(StepId, &Fact)| {
             let Fact::Effect { operation, .. } = fact else { return false };
@@ -373,35 +387,35 @@ impl<'a> Miss<'a> {
             steps.include_silence(node, decider.asked, soon);
             steps.show_crash(node, decider.answered..soon);
         }
-        Some(
-            Finding::AcknowledgedEarly {
-                node: decider.node,
-                change: self.change.id,
-                copy,
-                role: None,
-            }
-            .blaming(decider.answered)
-            .showing(steps),
-        )
+        let finding = Finding::AcknowledgedEarly {
+            node: decider.node,
+            change: self.change.id,
+            copy,
+            role: None,
+        };
+        Some(finding.blaming(decider.answered).showing(steps))
     }
 
     /// The change never took effect, although the node that acknowledges other changes has applied them by then.
     pub fn acknowledged_in_vain(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
-        let decider = self.writes.last().filter(|_| self.spread.effect().is_none())?;
+        if self.spread.effect().is_some() {
+            return None;
+        }
+        let decider = self.writes.last()?;
         // Another kind of node may have told it that the change was done.
-        decider
-            .replies
-            .iter()
-            .all(|it| flow.are_alike(flow[*it].from, decider.node))
-            .then_some(())?;
+        if !decider.replies.iter().all(|it| flow.are_alike(flow[*it].from, decider.node)) {
+            return None;
+        }
         // Peers that confirmed the change have stored it, even if an older value won afterwards.
         let is_confirmation = |reply: &MessageId| {
             flow[*reply].call.is_some_and(|call| {
                 flow[call].call_number().is_some() && self.spread.has_value_in(call)
             })
         };
-        (!decider.replies.iter().any(is_confirmation)).then_some(())?;
+        if decider.replies.iter().any(is_confirmation) {
+            return None;
+        }
         let is_applied_first = |change: &Operation| {
             let visit =
                 flow.visits(change).pop().filter(|it| flow.are_alike(it.node, decider.node));
@@ -414,17 +428,16 @@ impl<'a> Miss<'a> {
             })
         };
         let healthy = healthy(tracer, self.change);
-        (!super::unfinished::is_refused(self.change)
-            && flow.follows(self.change, u64::MAX)
-            && is_usual(&healthy, is_applied_first))
-        .then_some(())?;
+        if super::unfinished::is_refused(self.change)
+            || !flow.follows(self.change, u64::MAX)
+            || !is_usual(&healthy, is_applied_first)
+        {
+            return None;
+        }
         let mut steps = tracer.blank();
         steps.show_answer(self.change, decider);
-        Some(
-            Finding::AcknowledgedInVain { node: decider.node, change: self.change.id }
-                .blaming(decider.answered)
-                .showing(steps),
-        )
+        let finding = Finding::AcknowledgedInVain { node: decider.node, change: self.change.id };
+        Some(finding.blaming(decider.answered).showing(steps))
     }
 
     /// Two nodes accepted the change and the older one that won, and the clock of one of them was wrong.
@@ -437,25 +450,28 @@ impl<'a> Miss<'a> {
         };
         let earlier = flow.visits(older).pop();
         // One node orders its own changes without a clock.
-        earlier.as_ref().is_none_or(|earlier| earlier.node != newer.node).then_some(())?;
+        if earlier.as_ref().is_some_and(|earlier| earlier.node == newer.node) {
+            return None;
+        }
         let visits = [Some(newer.clone()), earlier].into_iter().flatten();
         let mut steps =
             visits.flat_map(|visit| flow.steps_of(visit.node, visit.asked..=visit.answered));
         let skewed = steps.find(reads_wrong_clock)?;
         // Only a node that decides a change alone gives it a timestamp of its own.
         let is_exclusive = flow.timeline.exclusive_role(newer.node, flow[newer.asked].ns).is_some();
-        (newer.replies.is_empty() && !is_exclusive).then_some(())?;
+        if !newer.replies.is_empty() || is_exclusive {
+            return None;
+        }
         let mut steps = tracer.blank();
         steps.include_operation(older, newer.asked);
-        flow.visits(older).last().iter().for_each(|visit| steps.show_answer(older, visit));
-        Some(
-            Finding::WrongClock {
-                node: newer.node,
-                change: self.change.id,
-                skewed: flow[skewed].node,
-            }
-            .blaming(newer.answered)
-            .showing(steps),
-        )
+        if let Some(visit) = flow.visits(older).last() {
+            steps.show_answer(older, visit);
+        }
+        let finding = Finding::WrongClock {
+            node: newer.node,
+            change: self.change.id,
+            skewed: flow[skewed].node,
+        };
+        Some(finding.blaming(newer.answered).showing(steps))
     }
 }

@@ -76,9 +76,8 @@ fn parted(
     let (change, earlier) = (early.id, late.id);
     if partition(ahead) != partition(behind) {
         // Nothing keeps two partitions in order, so the node that chose them may be at fault.
-        return Some(
-            Finding::Reordered { node: applier, change, earlier }.unverified().showing(steps),
-        );
+        let finding = Finding::Reordered { node: applier, change, earlier };
+        return Some(finding.unverified().showing(steps));
     }
     // Either the source should have used one relay, or the last node should have restored the order.
     let relays = [flow[ahead].to, flow[behind].to];

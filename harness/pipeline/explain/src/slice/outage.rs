@@ -39,7 +39,7 @@ pub(super) fn follow<'a>(
             && flow.carrying(operation.id).next().is_some()
     };
     // An outage may affect only one key.
-    let mut named = tracer.anomaly.operations.iter().filter_map(|id| tracer.operation(*id));
+    let mut named = crate::narrator::named(run, tracer.anomaly);
     let key = due.map(|due| &due.key).filter(|key| named.all(|other| other.key == **key));
     // The last request shows the outage as it stayed, after the faults that began it.
     let is_alike = |it: &&Operation| {
@@ -140,7 +140,9 @@ impl Outage<'_> {
         let is_too_late = |(step, _, operation): &(StepId, &Fact, &Operation)| {
             !operation.is_ok() && operation.complete.ns < flow[*step].ns
         };
-        (done.len() >= REPEATS_MIN && done.iter().all(is_too_late)).then_some(())?;
+        if done.len() < REPEATS_MIN || !done.iter().all(is_too_late) {
+            return None;
+        }
         let (step, fact, operation) = *done.last()?;
         let queued = flow
             .carrying(operation.id)
@@ -149,11 +151,8 @@ impl Outage<'_> {
         let mut steps = tracer.blank();
         steps.show_arrival(queued, Some(operation.id));
         steps.show_fact(step, fact);
-        Some(
-            Finding::Backlogged { node, wait_ns: flow[step].ns - flow[queued].ns }
-                .blaming(arrival)
-                .showing(steps),
-        )
+        let finding = Finding::Backlogged { node, wait_ns: flow[step].ns - flow[queued].ns };
+        Some(finding.blaming(arrival).showing(steps))
     }
 
     /// No node had the exclusive role that one had before, or that role moved again and again.
@@ -185,7 +184,9 @@ impl Outage<'_> {
         let Self { operation, deepest: first, .. } = *self;
         let flow = tracer.flow;
         let (node, receiver) = (flow[first].from, flow[first].to);
-        flow.is_server(node).then_some(())?;
+        if !flow.is_server(node) {
+            return None;
+        }
         let is_attempt = |it: &MessageId| {
             (flow[*it].from, flow[*it].to, flow[*it].kind) == (node, receiver, flow[first].kind)
         };
@@ -201,7 +202,9 @@ impl Outage<'_> {
         };
         let is_slow =
             flow[first].arrival().is_some() && !flow[first].replies.iter().any(is_in_time);
-        (attempts.len() > asked && is_working && is_slow).then_some(())?;
+        if attempts.len() <= asked || !is_working || !is_slow {
+            return None;
+        }
         let mut steps = tracer.blank();
         steps.show_sending(first, Some(operation.id));
         steps.show_sending(second, Some(operation.id));
@@ -241,9 +244,8 @@ impl Outage<'_> {
             |it: &Operation| u64::from(it.details.as_ref().and_then(|it| it.attempts).unwrap_or(1));
         let attempts_tenths =
             10 * waiting.clone().map(attempts).sum::<u64>() / (waiting.count() as u64).max(1);
-        Some(
-            Finding::Overloaded { node, queue_max: overload.total.queue_max, attempts_tenths }
-                .without_step(),
-        )
+        let finding =
+            Finding::Overloaded { node, queue_max: overload.total.queue_max, attempts_tenths };
+        Some(finding.without_step())
     }
 }

@@ -17,8 +17,10 @@ impl<'a> Miss<'a> {
     pub fn older_change(&self, tracer: &Tracer<'a>) -> Option<&'a Operation> {
         let read = self.read?;
         // A compare-and-set that succeeds has read the value that it expects.
-        let expected = read.argument.as_pair().filter(|_| read.result == true.into());
-        let seen = expected.map_or(&read.result, |(expected, _)| expected);
+        let seen = match read.argument.as_pair() {
+            Some((expected, _)) if read.result == true.into() => expected,
+            _ => &read.result,
+        };
         let mut operations = tracer.flow.timeline.run.history.operations.iter();
         operations.rfind(|other| {
             other.key == self.change.key
@@ -68,9 +70,10 @@ impl<'a> Miss<'a> {
         let was_acknowledged = self.writes.last().is_some_and(|visit| visit.answered < sent);
         let Some(had) = self.spread.arrival(node, step).filter(|had| *had < step) else {
             // The copy was filled from another one, which should have had the change by then.
-            (was_acknowledged && had.is_none() && depth < COPIES_MAX).then_some(())?;
             let is_fetched = flow[message].call.is_some();
-            is_fetched.then_some(())?;
+            if !is_fetched || !was_acknowledged || had.is_some() || depth >= COPIES_MAX {
+                return None;
+            }
             tracer.show_arrival(step, None);
             return self.why_absent(tracer, sender, sent, depth + 1);
         };
@@ -115,7 +118,10 @@ impl<'a> Miss<'a> {
     fn refilled(&self, tracer: &Tracer<'a>, fill: MessageId, filled: StepId) -> Option<Conclusion> {
         let flow = tracer.flow;
         let (node, cache) = (flow[fill].from, flow[fill].to);
-        let lookup = flow[flow[fill].sent].message().filter(|_| flow[fill].call.is_none())?;
+        if flow[fill].call.is_some() {
+            return None;
+        }
+        let lookup = flow[flow[fill].sent].message()?;
         // A service may only have passed on what another cache returned.
         let passed_on = |reply: &MessageId| {
             flow[flow[*reply].sent].message().filter(|it| flow[*it].call.is_some())
@@ -131,8 +137,9 @@ impl<'a> Miss<'a> {
             && !flow.are_alike(copy, node);
         let is_behind =
             decider.answered < answered && self.spread.arrival(copy, answered).is_none();
-        (flow[lookup].call.is_some() && (is_replica || inner.is_some()) && is_behind)
-            .then_some(())?;
+        if flow[lookup].call.is_none() || (!is_replica && inner.is_none()) || !is_behind {
+            return None;
+        }
         let mut steps = tracer.blank();
         if let Some(told) = self.spread.arrival(cache, filled) {
             steps.show_arrival(told, Some(self.change.id));
@@ -154,8 +161,12 @@ impl<'a> Miss<'a> {
         let (node, copy, sent) =
             (flow[announcement].from, flow[announcement].to, flow[announcement].sent);
         let effect = self.spread.effect().filter(|effect| flow[*effect].node != copy)?;
-        (sent < effect && flow.is_server(node) && !flow.are_alike(node, copy)).then_some(())?;
-        (!self.spread.is_request(announcement)).then_some(())?;
+        if sent >= effect || !flow.is_server(node) || flow.are_alike(node, copy) {
+            return None;
+        }
+        if self.spread.is_request(announcement) {
+            return None;
+        }
         let mut steps = tracer.blank();
         steps.show_sending(announcement, Some(self.change.id));
         Some(Finding::Premature { node, copy, change: self.change.id }.blaming(sent).showing(steps))
@@ -169,11 +180,8 @@ impl<'a> Miss<'a> {
         steps.show_sending(invalidation, Some(self.change.id));
         flow[invalidation].replies.iter().for_each(|reply| steps.include_message(*reply));
         let (node, cache) = (flow[invalidation].from, flow[invalidation].to);
-        Some(
-            Finding::NotInvalidated { node, cache, change: self.change.id }
-                .without_step()
-                .showing(steps),
-        )
+        let finding = Finding::NotInvalidated { node, cache, change: self.change.id };
+        Some(finding.without_step().showing(steps))
     }
 
     /// Whether a message says that the key has no value, as the read did: a reply to a lookup, or the fill of a cache.
@@ -209,7 +217,9 @@ impl<'a> Miss<'a> {
         let effect = self.spread.effect().filter(|step| flow[*step].node == store)?;
         flow.facts_of(store, effect..until).find_map(|(stored, fact)| {
             let Fact::Effect { operation, key, .. } = fact else { return None };
-            (*key == self.change.key && *operation != self.change.id).then_some(())?;
+            if *key != self.change.key || *operation == self.change.id {
+                return None;
+            }
             let write = flow.delivery(*operation, store, stored)?;
             blind_write(tracer, write, effect, Some(self.change.id))
         })
@@ -255,11 +265,15 @@ pub(super) fn blind_write(
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
     let (node, store, sent) = (flow[write].from, flow[write].to, flow[write].sent);
-    (flow[write].call.is_none() && flow.is_server(node)).then_some(())?;
+    if flow[write].call.is_some() || !flow.is_server(node) {
+        return None;
+    }
     // The reply that the writer worked with is the last one on the chain of steps that led to its write.
     let mut step = Some(sent);
     let mut replies = Vec::new();
-    while let Some(current) = step.filter(|_| replies.len() < COPIES_MAX) {
+    while let Some(current) = step
+        && replies.len() < COPIES_MAX
+    {
         let reply = flow[current].message().filter(|reply| flow[*reply].call.is_some());
         replies.extend(reply);
         let caller = reply.and_then(|reply| flow[reply].call).map(|call| flow[call].sent);

@@ -43,7 +43,9 @@ pub(super) fn still_queued(tracer: &Tracer<'_>, change: &Operation) -> Option<Co
     let node = flow[queued].node;
     let is_taken = |fact: &Fact| matches!(fact, Fact::Taken { .. });
     let has_left = flow.noting(change.id).any(|(step, fact)| step > queued && is_taken(fact));
-    (!has_left && flow.facts_of(node, queued..).any(|(_, fact)| is_taken(fact))).then_some(())?;
+    if has_left || !flow.facts_of(node, queued..).any(|(_, fact)| is_taken(fact)) {
+        return None;
+    }
     let handed =
         flow.carrying(change.id).rfind(|it| flow[*it].from == node && flow[*it].sent >= queued)?;
     let is_next = |it: &MessageId| {
@@ -144,7 +146,9 @@ fn released_early(tracer: &Tracer<'_>, change: &Operation, removed: StepId) -> O
         .rfind(|step| flow.is_server(flow[*step].node))?;
     let node = flow[fetched].node;
     // A node that has applied the change was right to confirm it.
-    flow.noting(change.id).all(|(step, _)| flow[step].node != node).then_some(())?;
+    if flow.noting(change.id).any(|(step, _)| flow[step].node == node) {
+        return None;
+    }
     // The queue may report the removal later, but the confirmations that lead to removals are all of one kind.
     let removals = flow.facts_of(source, ..).filter(|(_, fact)| matches!(fact, Fact::Taken { .. }));
     // A removal can share its sync with the request of a client.
@@ -168,7 +172,9 @@ fn released_early(tracer: &Tracer<'_>, change: &Operation, removed: StepId) -> O
     };
     let is_interrupted = flow.first(Trigger::Crash, node, fetched..sent).is_some()
         || flow.inbox(node, fetched..=sent).any(is_next_fetch);
-    (has_arrived && !is_interrupted && !flow.carrying(change.id).any(is_attempt)).then_some(())?;
+    if !has_arrived || is_interrupted || flow.carrying(change.id).any(is_attempt) {
+        return None;
+    }
     let mut steps = tracer.blank();
     steps.show_arrival(fetched, Some(change.id));
     steps.show_sending(confirmation, None);

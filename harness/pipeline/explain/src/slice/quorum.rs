@@ -21,12 +21,15 @@ impl<'a> Miss<'a> {
         };
         let supporters = flow.peers(decider.node).filter(has_it).count();
         let heard = source.consulted(flow).len() + 1;
-        (2 * supporters <= members && 2 * heard > members && !self.spread.messages.is_empty())
-            .then_some(())?;
+        if 2 * supporters > members || 2 * heard <= members || self.spread.messages.is_empty() {
+            return None;
+        }
         let is_replicated = |it: &MessageId| {
             flow[*it].from == decider.node && flow.are_alike(flow[*it].to, decider.node)
         };
-        self.spread.messages.iter().any(is_replicated).then_some(())?;
+        if !self.spread.messages.iter().any(is_replicated) {
+            return None;
+        }
         let finding = Finding::NoQuorum {
             node: decider.node,
             operation: self.change.id,

@@ -134,9 +134,9 @@ pub(super) fn follow(
         if one == other {
             is_sent_twice = flow[later].operations.iter().filter(|it| Some(**it) == id).count() > 1;
             let sender = flow[flow[later].sent].node;
-            repeat = repeat.or((hop > 0)
-                .then_some(Repeat::Resent(flow[steps[1]].node))
-                .filter(|_| sender != node));
+            if repeat.is_none() && hop > 0 && sender != node {
+                repeat = Some(Repeat::Resent(flow[steps[1]].node));
+            }
             break;
         }
         tracer.include_message(earlier);
@@ -197,7 +197,9 @@ pub(super) fn follow(
         if !flow.is_server(senders[1]) || upstream.is_none_or(|[one, other]| one.0 == other.0) {
             tracer.show_sending(earlier, id);
             let lost = flow[earlier].replies.iter().find(|reply| flow[**reply].arrival().is_none());
-            lost.iter().for_each(|reply| tracer.show_sending(**reply, id));
+            if let Some(reply) = lost {
+                tracer.show_sending(*reply, id);
+            }
             tracer.show_restart(senders[0], flow[earlier].sent, flow[later].sent);
             tracer.show_restart(flow[earlier].to, flow[earlier].sent, flow[later].sent);
             tracer.show_sending(later, id);
@@ -230,7 +232,8 @@ pub(super) fn follow(
     if is_sent_twice && repeat.is_none() || flow[second].trigger == Trigger::Boot {
         return Some(finding.unverified());
     }
-    if let Some(operation) = operation.filter(|_| flow.covers(flow[first].ns, flow[second].ns))
+    if let Some(operation) = operation
+        && flow.covers(flow[first].ns, flow[second].ns)
         && !is_handed_over
         && has_relay_restarted
         && let Some(conclusion) = unrecognised(tracer, operation, [first, second])
@@ -277,7 +280,9 @@ fn unrecognised(
         .rfind(|it| flow[*it].to == source && flow[*it].sent < second)?;
     let node = flow[again].from;
     // A peer applies the change like any other node, so its replay is not at fault.
-    (!flow.are_alike(node, source)).then_some(())?;
+    if flow.are_alike(node, source) {
+        return None;
+    }
     let boot = flow
         .steps_of(node, first..flow[again].sent)
         .rfind(|it| flow[*it].trigger == Trigger::Boot)?;
@@ -289,14 +294,13 @@ fn unrecognised(
     let is_retry = |(_, it): (StepId, MessageId)| {
         !flow.is_server(flow[it].from) && flow[it].operations.contains(&operation.id)
     };
-    flow.inbox(node, loaded..=flow[again].sent).any(is_retry).then_some(())?;
+    if !flow.inbox(node, loaded..=flow[again].sent).any(is_retry) {
+        return None;
+    }
     let mut steps = tracer.blank();
     steps.show_arrival(loaded, Some(operation.id));
-    Some(
-        Finding::Unrecognised { node, source, operation: operation.id }
-            .blaming(loaded)
-            .showing(steps),
-    )
+    let finding = Finding::Unrecognised { node, source, operation: operation.id };
+    Some(finding.blaming(loaded).showing(steps))
 }
 
 /// Whether some other change took effect only once, although a message like this one brought it again afterwards.

@@ -73,7 +73,9 @@ impl<'a> Miss<'a> {
         let flow = tracer.flow;
         let (read, source) = self.read.zip(self.reads.last())?;
         // A node that makes a change calls its peers to replicate it, and not to ask them.
-        tracer.only_reads(read).then_some(())?;
+        if !tracer.only_reads(read) {
+            return None;
+        }
         let is_question = |call: &&MessageId| {
             flow[**call].operations.contains(&read.id) && !source.has_fanned_out(flow, **call)
         };
@@ -82,9 +84,13 @@ impl<'a> Miss<'a> {
             |reply: &MessageId| flow[*reply].call == Some(question) && !flow[*reply].is_error();
         let asked = flow[question].to;
         let could_know = self.writes.iter().any(|visit| flow.are_alike(visit.node, asked));
-        (could_know && !source.replies.iter().any(is_answered)).then_some(())?;
+        if !could_know || source.replies.iter().any(is_answered) {
+            return None;
+        }
         // A later reply from another node is the source of the answer.
-        source.replies.iter().all(|reply| flow[*reply].call <= Some(question)).then_some(())?;
+        if source.replies.iter().any(|reply| flow[*reply].call > Some(question)) {
+            return None;
+        }
         let mut steps = tracer.blank();
         steps.show_sending(question, Some(read.id));
         let finding = Finding::FellBack { node: source.node, asked, operation: read.id };

@@ -241,7 +241,10 @@ impl<'a> Spread<'a> {
                 return false;
             }
             let crash = flow.first(Trigger::Crash, node, *arrival..=until);
-            let Some(crash) = crash.filter(|_| flow.shows_disks) else { return true };
+            if !flow.shows_disks {
+                return true;
+            }
+            let Some(crash) = crash else { return true };
             let mut steps = flow.steps_of(node, flow.begun_by(*arrival)..crash);
             steps.any(|step| flow[step].synced_by.is_some_and(|synced| synced < crash))
         })

@@ -36,7 +36,9 @@ pub(super) fn follow(tracer: &Tracer<'_>, change: &Operation) -> Option<Conclusi
         let mut steps = tracer.blank();
         let conclusion = if flow[written].failed_in.is_some() {
             // Unless the node confirmed the change or had fetched it, its sender should have tried again.
-            (confirmation.is_some() || flow[message].call.is_some()).then_some(())?;
+            if confirmation.is_none() && flow[message].call.is_none() {
+                return None;
+            }
             let has_confirmed = confirmation.is_some();
             Finding::IgnoredDiskError { node, change: change.id, has_confirmed }
                 .blaming(confirmation.map_or(lost, |it| flow[it].sent.min(lost)))
@@ -44,12 +46,16 @@ pub(super) fn follow(tracer: &Tracer<'_>, change: &Operation) -> Option<Conclusi
             // A node that waited for its peers may have relied on their disks.
             let confirmed = flow[confirmation?].sent;
             let visit = flow.visit(change, confirmation?)?;
-            (confirmed < lost && visit.replies.is_empty()).then_some(())?;
+            if confirmed >= lost || !visit.replies.is_empty() {
+                return None;
+            }
             steps.show_life(lost);
             Finding::NotDurable { node, change: change.id, was_written: true }.blaming(confirmed)
         };
         steps.show_arrival(arrival, Some(change.id));
-        confirmation.iter().for_each(|reply| steps.show_sending(*reply, Some(change.id)));
+        if let Some(reply) = confirmation {
+            steps.show_sending(reply, Some(change.id));
+        }
         Some(conclusion.showing(steps))
     })
 }
@@ -121,7 +127,9 @@ impl<'a> Miss<'a> {
         // A node that waited for a store need not have the change on its own disk.
         let mut replies =
             self.writes.iter().filter(|it| it.node == node).flat_map(|it| &it.replies);
-        replies.all(|reply| flow.are_alike(flow[*reply].from, node)).then_some(())?;
+        if !replies.all(|reply| flow.are_alike(flow[*reply].from, node)) {
+            return None;
+        }
         let boot = flow.first(Trigger::Boot, node, crash..=until)?;
         steps.show_life(boot);
         let finding = Finding::NotRecovered { node, change };
@@ -152,10 +160,10 @@ impl<'a> Miss<'a> {
             return Some(visit.answered).filter(|step| *step < to);
         }
         // A node that only passed the acknowledgement on has promised nothing itself.
-        if self.writes.iter().any(|visit| visit.node == node) {
+        if self.writes.iter().any(|visit| visit.node == node) || !self.change.is_ok() {
             return None;
         }
-        let reply = flow[flow[from].message()?].replies.first().filter(|_| self.change.is_ok())?;
+        let reply = flow[flow[from].message()?].replies.first()?;
         let awaited =
             flow.all_visits(self.change).into_iter().find(|visit| visit.reply == *reply)?;
         Some(awaited.answered).filter(|step| *step < to)
@@ -209,14 +217,19 @@ pub(super) fn broken_promise(
     until: StepId,
 ) -> Option<Conclusion> {
     let flow = tracer.flow;
+    if !flow.shows_disks {
+        return None;
+    }
     let to_peer =
         |it: &MessageId| flow[*it].call.is_none() && flow.are_alike(flow[*it].from, flow[*it].to);
-    let mut calls = flow.carrying(change.id).filter(|_| flow.shows_disks).filter(to_peer);
+    let mut calls = flow.carrying(change.id).filter(to_peer);
     calls.find_map(|call| {
         let visit = flow.visit(change, *flow[call].replies.first()?)?;
         let is_awaited = flow.all_visits(change).iter().any(|awaited| awaited.reply == visit.reply);
-        let crash =
-            flow.first(Trigger::Crash, visit.node, visit.answered..until).filter(|_| is_awaited)?;
+        if !is_awaited {
+            return None;
+        }
+        let crash = flow.first(Trigger::Crash, visit.node, visit.answered..until)?;
         let written = flow
             .steps_of(visit.node, visit.asked..=visit.answered)
             .find(|step| flow[*step].has_written);
@@ -225,7 +238,9 @@ pub(super) fn broken_promise(
             Some(step) => flow[step].synced_by.is_none_or(|synced| synced > crash),
             None => !flow.steps_of(visit.node, ..crash).any(|step| flow[step].has_written),
         };
-        (is_lost && visit.calls.is_empty()).then_some(())?;
+        if !is_lost || !visit.calls.is_empty() {
+            return None;
+        }
         let mut steps = tracer.blank();
         steps.show_arrival(visit.asked, Some(change.id));
         steps.show_sending(visit.reply, Some(change.id));

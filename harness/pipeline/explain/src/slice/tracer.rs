@@ -115,13 +115,12 @@ impl<'a> Tracer<'a> {
 
     pub fn show_fact(&mut self, step: StepId, fact: &Fact) {
         let here = &self.flow[step];
-        let mut failpoints = self.flow.timeline.trace.failpoints.iter();
-        let reached = failpoints.find(|(ns, node, _)| (*ns, *node) == (here.ns, here.node));
-        let failpoint = reached.filter(|_| matches!(fact, Fact::Crashed | Fact::Paused));
-        self.steps.add_act(
-            step,
-            Act::Reported { fact: fact.clone(), failpoint: failpoint.map(|it| it.2.clone()) },
-        );
+        let failpoint = match fact {
+            Fact::Crashed | Fact::Paused => self.flow.timeline.failpoint(here.node, here.ns),
+            _ => None,
+        };
+        self.steps
+            .add_act(step, Act::Reported { fact: fact.clone(), failpoint: failpoint.cloned() });
     }
 
     fn show_untraced(&mut self, ns: u64, node: NodeIndex, act: Act) {
@@ -174,7 +173,7 @@ impl<'a> Tracer<'a> {
             self.steps.add_act(flow[fallback].sent, Act::TimedOut);
             return self.show_sending(fallback, Some(operation.id));
         }
-        let reply = flow[call].replies.first().filter(|_| flow[call].arrival().is_some());
+        let reply = flow[call].arrival().and(flow[call].replies.first());
         self.show_sending(reply.copied().unwrap_or(call), Some(operation.id));
     }
 
@@ -301,8 +300,12 @@ impl<'a> Tracer<'a> {
         let message = &flow[id];
         let is_reply = message.kind == "Response"
             || matches!(message.term(), Term::Compound(it) if it.shape == Shape::Answer);
-        let named = message.call.filter(|_| is_reply).map_or(message, |call| &flow[call]);
-        let requested = named.operations.first().copied().filter(|_| named.kind == "Request");
+        let named = match message.call {
+            Some(call) if is_reply => &flow[call],
+            _ => message,
+        };
+        let requested =
+            if named.kind == "Request" { named.operations.first().copied() } else { None };
         let operation = operation.or(requested);
         Transfer {
             from: message.from,
@@ -393,8 +396,10 @@ impl<'a> Tracer<'a> {
         let is_cause = conclusion.as_ref().is_some_and(|it| it.is_cause);
         side_faults.retain(|index| faults.contains(index));
         let finding = conclusion.map(|it| it.finding);
-        let cause = finding.as_ref().filter(|_| is_cause);
-        let suspects = cause.map(|cause| suspects(cause, &events)).unwrap_or_default();
+        let suspects = match &finding {
+            Some(cause) if is_cause => suspects(cause, &events),
+            _ => Vec::new(),
+        };
         Slice { finding, is_cause, suspects, events, faults, side_faults, earlier_crashes }
     }
 
@@ -429,8 +434,7 @@ impl<'a> Tracer<'a> {
     /// For each node with an event, the last fault that crashed it before that event.
     fn earlier_crashes(&self) -> Vec<usize> {
         let flow = self.flow;
-        let all = Vec::from_iter(0..flow.timeline.run.faults.len());
-        let stops = Stop::all(flow.timeline, &all);
+        let stops = Stop::of_run(flow.timeline);
         let last_crash = |step: StepId| {
             let mut earlier = flow.steps_of(flow[step].node, ..step);
             let crash = &flow[earlier.rfind(|it| flow[*it].trigger == Trigger::Crash)?];
@@ -483,8 +487,7 @@ impl<'a> Tracer<'a> {
             spans.entry(step.node).or_insert((step.ns, step.ns)).1 = step.ns;
         }
         // A stop matters up to the node's next step in the slice, or if it cuts the last one short.
-        let all = Vec::from_iter(0..run.faults.len());
-        for stop in Stop::all(flow.timeline, &all) {
+        for stop in Stop::of_run(flow.timeline) {
             let Some((first_ns, last_ns)) = spans.get(&stop.node) else { continue };
             let stopped = flow.first_step_from(stop.ns + 1);
             let back_ns =

@@ -57,7 +57,9 @@ pub(super) fn published_early(
     let flow = tracer.flow;
     let decider = flow.visits(change).pop()?;
     tracer.show_answer(change, &decider);
-    is_refused(change).then_some(())?;
+    if !is_refused(change) {
+        return None;
+    }
     // The first node that passed the change on towards the copy, without waiting for the decision.
     let mut message = flow[arrival].message()?;
     for _ in 0..COPIES_MAX {

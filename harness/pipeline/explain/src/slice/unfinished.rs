@@ -116,8 +116,9 @@ pub(super) fn unconfirmed<'a>(tracer: &Tracer<'a>, miss: &Miss<'a>) -> Option<Co
         let hit = flow.steps_of(receiver, arrival..soon).find(is_hit);
         steps.include_silence(receiver, arrival, soon);
         // Without a fault, a receiver that need not reply may have dropped the change itself.
-        (hit.is_some() || !flow[last].faults.is_empty() || flow[last].call_number().is_some())
-            .then_some(())?;
+        if hit.is_none() && flow[last].faults.is_empty() && flow[last].call_number().is_none() {
+            return None;
+        }
         steps.show_crash(receiver, arrival..soon);
     }
     steps.show_sending(last, Some(change));
@@ -146,15 +147,13 @@ pub(super) fn unconfirmed<'a>(tracer: &Tracer<'a>, miss: &Miss<'a>) -> Option<Co
         sent..flow.first_step_from(flow[sent].ns + 10 * SOON_NS + SECOND),
     );
     // A call that timed out without another attempt had been given up before the crash.
-    let boot = boot.filter(|_| gave_up == sent);
-    if let Some((source, boot)) = source.filter(|it| flow[*it].call.is_some()).zip(boot) {
+    if gave_up == sent
+        && let Some((source, boot)) = source.filter(|it| flow[*it].call.is_some()).zip(boot)
+    {
         steps.show_restart(node, sent, boot);
         steps.show_life(boot);
-        return Some(
-            Finding::Unresumed { node, source: flow[source].from, change }
-                .blaming(boot)
-                .showing(steps),
-        );
+        let finding = Finding::Unresumed { node, source: flow[source].from, change };
+        return Some(finding.blaming(boot).showing(steps));
     }
     // A sender that had stored the change should have sent it again after its restart.
     let mistake = not_resumed(&mut steps, miss.change, node).unwrap_or(gave_up);
@@ -164,9 +163,11 @@ pub(super) fn unconfirmed<'a>(tracer: &Tracer<'a>, miss: &Miss<'a>) -> Option<Co
 /// The step in which the sender of a call stopped waiting for the reply. For any other message, that is when it was sent.
 fn gave_up(flow: &Flow<'_>, message: MessageId) -> StepId {
     let sent = flow[message].sent;
+    if flow[message].call_number().is_none() {
+        return sent;
+    }
     let is_timeout = |step: &StepId| matches!(flow[*step].trigger, Trigger::Timer(_));
-    let timeout = flow[sent].continued_by.iter().copied().rfind(is_timeout);
-    timeout.filter(|_| flow[message].call_number().is_some()).unwrap_or(sent)
+    flow[sent].continued_by.iter().copied().rfind(is_timeout).unwrap_or(sent)
 }
 
 /// The change did not take a hop that healthy changes take, such as `example`.
@@ -231,14 +232,15 @@ fn follow_missing_hop<'a>(
         return Some(Finding::NotResumed { node: sender, change: change.id, kind }.blaming(boot));
     }
     // Which peer passes a request on depends on the roles at the time.
-    (!flow.are_alike(sender, flow[example].to)).then_some(())?;
+    if flow.are_alike(sender, flow[example].to) {
+        return None;
+    }
     if let Some(visit) =
         flow.all_visits(change).iter().find(|visit| visit.node == sender && visit.calls.is_empty())
     {
         tracer.show_answer(change, visit);
-        return Some(
-            Finding::NotPassedOn { node: sender, change: change.id, kind }.blaming(visit.answered),
-        );
+        let finding = Finding::NotPassedOn { node: sender, change: change.id, kind };
+        return Some(finding.blaming(visit.answered));
     }
     Some(Finding::NotPassedOn { node: sender, change: change.id, kind }.unverified())
 }
@@ -293,10 +295,8 @@ fn passed_over<'a>(
             tracer.show_restart(receiver, last_contact.map_or(since, |it| it.0), arrival)
     {
         tracer.show_life(boot);
-        return Some(
-            Finding::SkippedGap { node: receiver, sender, change, has_restarted: true }
-                .blaming(boot),
-        );
+        let finding = Finding::SkippedGap { node: receiver, sender, change, has_restarted: true };
+        return Some(finding.blaming(boot));
     }
     let acknowledged = miss.writes.last().map(|visit| visit.answered);
     let ready = miss
@@ -307,10 +307,8 @@ fn passed_over<'a>(
         .unwrap_or(since);
     if ready > flow[skipping].sent {
         tracer.show_arrival(arrival, None);
-        return Some(
-            Finding::SkippedGap { node: receiver, sender, change, has_restarted: false }
-                .blaming(arrival),
-        );
+        let finding = Finding::SkippedGap { node: receiver, sender, change, has_restarted: false };
+        return Some(finding.blaming(arrival));
     }
     if let Some(fetch) = flow[skipping].call.filter(|fetch| asks_too_far(flow, *fetch)) {
         tracer.show_sending(fetch, None);
@@ -322,11 +320,11 @@ fn passed_over<'a>(
     if boot.is_some() {
         miss.spread.surviving_arrival(sender, flow[skipping].sent)?;
     }
-    boot.iter().for_each(|boot| tracer.show_life(*boot));
-    Some(
-        Finding::PassedOver { node: sender, receiver, change }
-            .blaming(boot.unwrap_or(flow[skipping].sent)),
-    )
+    if let Some(boot) = boot {
+        tracer.show_life(boot);
+    }
+    let finding = Finding::PassedOver { node: sender, receiver, change };
+    Some(finding.blaming(boot.unwrap_or(flow[skipping].sent)))
 }
 
 /// Whether a fetch asks for the changes after a position that no earlier reply had reached.

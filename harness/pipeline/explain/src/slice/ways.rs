@@ -67,7 +67,9 @@ fn show_obstacles(tracer: &mut Tracer<'_>, missing: Missing<'_>, until: StepId) 
     if let Missing { older: Some(older), step: Some(step), .. } = missing {
         let arrival = Spread::new(flow, older).arrival(flow[step].node, step);
         let carrier = arrival.and_then(|arrival| flow[arrival].message());
-        carrier.iter().for_each(|carrier| show_hop(tracer, *carrier, Some(older.id)));
+        if let Some(carrier) = carrier {
+            show_hop(tracer, carrier, Some(older.id));
+        }
     }
     tracer.show_failed_call(missing.change, ..until);
 }
@@ -258,7 +260,7 @@ fn show_hop(tracer: &mut Tracer<'_>, message: MessageId, operation: Option<u64>)
         return;
     }
     // A reply is worded by the call that it answers.
-    let call = flow[message].call.filter(|_| flow[message].operations.is_empty());
+    let call = if flow[message].operations.is_empty() { flow[message].call } else { None };
     let is_about = |id: &u64| {
         let is_tagged = |it: MessageId| flow[it].operations.contains(id);
         is_tagged(message) || call.is_some_and(is_tagged)

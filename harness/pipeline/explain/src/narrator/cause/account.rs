@@ -14,8 +14,9 @@ use super::{blame, trigger};
 
 /// The cause that a slice or a rule has found, without its anomalies and its diagram.
 pub(super) fn tell(context: &AnomalyContext<'_>, mut rule: Explanation, blame: &Blame) -> Cause {
-    rule.sentences
-        .extend(failpoint(context, &rule.sentences).filter(|_| blame.needed().len() == 1));
+    if blame.needed().len() == 1 {
+        rule.sentences.extend(failpoint(context, &rule.sentences));
+    }
     let is_open =
         rule.summary.is_none() || !context.is_tested || matches!(blame, Blame::Suspected(_));
     let failed_call = is_open.then(|| last_failed_call(context)).flatten();

@@ -52,7 +52,9 @@ pub(super) fn find<'a>(
 ) -> Option<NeededStall<'a>> {
     // Any stall changes what a later fault hits, so one beside needed faults must show more than that.
     let is_suspect = |it: &Logged<'a>| it.is_contended() || stalled::is_suspect(context, *it);
-    (context.is_of_timing() || stalls.iter().any(is_suspect)).then_some(())?;
+    if !context.is_of_timing() && !stalls.iter().any(is_suspect) {
+        return None;
+    }
     let mut holds_without = |position: usize| {
         let stalls_until_ns = Some(stalls[position].ns);
         match run(&Trial { stalls_until_ns, ..Trial::whole(context.timeline.run) })? {
@@ -75,7 +77,9 @@ fn last_needed(
     count: usize,
     holds_without: &mut impl FnMut(usize) -> Option<bool>,
 ) -> Option<usize> {
-    holds_without(0)?.then_some(())?;
+    if !holds_without(0)? {
+        return None;
+    }
     let (mut holding, mut violating) = (0, count);
     while holding + 1 < violating {
         let middle = usize::midpoint(holding, violating);

@@ -106,7 +106,10 @@ pub(super) fn remarks(
 
 /// The remark on faults that the anomaly needs, although they only hit calls that its data does not pass through.
 pub(super) fn side_remark(context: &AnomalyContext<'_>, faults: &[usize]) -> Option<String> {
-    let faults = (!faults.is_empty()).then(|| list(context, faults))?;
+    if faults.is_empty() {
+        return None;
+    }
+    let faults = list(context, faults);
     Some(format!(
         "This instance also needs {faults}, which did not touch the wrong data and {ONLY_TIMING}."
     ))
@@ -142,8 +145,11 @@ fn list(context: &AnomalyContext<'_>, faults: &[usize]) -> String {
 /// What a failpoint did to a member: `the crash of n1 at 1.000 s (failpoint synced)`.
 fn triggered(context: &AnomalyContext<'_>, at: usize) -> Option<String> {
     let point = context.timeline.run.faults[at].settings.choice("point")?;
-    let stop = context.timeline.is_observed().then(|| context.decisive(at))??;
-    let point = stop.point().filter(|_| point == NEW_PLACE).unwrap_or(point);
+    if !context.timeline.is_observed() {
+        return None;
+    }
+    let stop = context.decisive(at)?;
+    let point = if point == NEW_PLACE { stop.point().unwrap_or(point) } else { point };
     let (hit, names) = (stop.hit.name(), context.names(context.together(stop)));
     Some(format!("the {hit} of {names} at {} (failpoint {point})", text::moment(stop.ns)))
 }

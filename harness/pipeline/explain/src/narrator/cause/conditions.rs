@@ -36,9 +36,15 @@ pub struct Conditions {
 /// The causes of a traced run, and for each of its anomalies in order of time its conditions, if it was tested.
 pub fn find_all(run: &Run, case: Case<'_>) -> (Vec<Cause>, Vec<Option<Conditions>>) {
     let timeline = &Timeline::from_run(run);
-    let (tested, is_tested, found) = Default::default();
+
     let trials = Trials::new(case, timeline, &|| false);
-    let mut collector = Collector { trials, timeline, tested, is_tested, found };
+    let mut collector = Collector {
+        trials,
+        timeline,
+        tested: BTreeSet::new(),
+        is_tested: false,
+        found: Vec::new(),
+    };
     (super::causes(timeline, &mut collector), collector.found)
 }
 

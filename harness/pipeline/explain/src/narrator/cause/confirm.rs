@@ -46,7 +46,9 @@ pub(super) fn confirm(
         let mut members = targets::members(timeline, at);
         members.sort_by_cached_key(|node| reach.involvement(timeline, at, *node));
         let mut stays = |trial: &Trial| {
-            (number < NAMED_MAX && members.len() <= MEMBERS_MAX).then_some(())?;
+            if number >= NAMED_MAX || members.len() > MEMBERS_MAX {
+                return None;
+            }
             run(trial).filter(|seen| *seen != Seen::Unknown).map(|seen| seen >= least)
         };
         if spare(&mut trial, at, &members, &mut stays).is_none() {

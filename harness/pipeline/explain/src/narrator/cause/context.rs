@@ -95,7 +95,8 @@ impl<'a> AnomalyContext<'a> {
     pub fn new(
         timeline: &'a Timeline<'a>,
         anomaly: &'a Anomaly,
-        (blame, confirmed): (&'a Blame, &'a Confirmed),
+        blame: &'a Blame,
+        confirmed: &'a Confirmed,
     ) -> Self {
         let needed = blame.needed();
         let is_tested = !matches!(blame, Blame::Untested | Blame::NotRepeated { .. });
@@ -218,8 +219,10 @@ impl<'a> AnomalyContext<'a> {
 
     /// For how long a stop held a thread back, if it is a stall.
     pub fn stall_ns(&self, stop: Stop<'_>) -> Option<u64> {
-        let settings = &self.timeline.run.faults[stop.fault].settings;
-        settings.duration("down").filter(|_| stop.hit == Hit::Stall)
+        if stop.hit != Hit::Stall {
+            return None;
+        }
+        self.timeline.run.faults[stop.fault].settings.duration("down")
     }
 
     /// Whether it is a stall that ended before the last change of the anomaly began, and during none of its operations.

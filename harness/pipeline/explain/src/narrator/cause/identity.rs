@@ -133,13 +133,11 @@ pub(super) fn first_harm(anomaly: &Anomaly, run: &Run) -> Anomaly {
     let is_list = anomaly.counterexample.is_none()
         && !reads.is_empty()
         && changes.iter().all(|one| one.function == "add");
-    let first = changes.iter().min_by_key(|one| one.invoke).filter(|_| is_list);
-    let operations =
-        first.map(|first| [first].into_iter().chain(&reads).map(|one| one.id).collect());
-    Anomaly {
-        operations: operations.unwrap_or_else(|| anomaly.operations.clone()),
-        ..anomaly.clone()
+    let mut harm = anomaly.clone();
+    if is_list && let Some(first) = changes.iter().min_by_key(|one| one.invoke) {
+        harm.operations = [first].into_iter().chain(&reads).map(|one| one.id).collect();
     }
+    harm
 }
 
 fn origin_ns(anomaly: &Anomaly, run: &Run) -> Option<u64> {

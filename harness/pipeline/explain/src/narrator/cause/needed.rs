@@ -98,8 +98,10 @@ impl Reruns for Needed<'_> {
         let is_early = |other: &&Anomaly| needs_no_end(&other.code);
         let last_ns =
             self.run.anomalies().filter(is_early).map(|other| time_of(self.run, other)).max();
-        self.until_ns =
-            last_ns.filter(|_| is_early(&anomaly)).and_then(|ns| stop_after(self.run, ns));
+        self.until_ns = match last_ns {
+            Some(ns) if is_early(&anomaly) => stop_after(self.run, ns),
+            _ => None,
+        };
         self.tested(&this, at_ns, touched).unwrap_or(Blame::Untested)
     }
 
@@ -172,31 +174,36 @@ impl<'a> Needed<'a> {
         if is_usual && needed.is_empty() || breaks_anyway && is_timing {
             return Some(Blame::None { is_same: false });
         }
-        needed.extend(shifting.filter(|_| needed.is_empty()));
+        if needed.is_empty() {
+            needed.extend(shifting);
+        }
         let faults = Vec::from_iter(needed.iter().rev().map(|place| self.injected[*place].0));
-        match faults.is_empty() {
-            false => Some(Blame::Each { faults, is_complete, breaks_anyway }),
-            true if !is_complete => None,
-            true if suspects.is_empty() => {
-                Some(if breaks_anyway { Blame::None { is_same: false } } else { Blame::Remote })
-            }
-            true => {
-                let suffices = |place: &usize| {
-                    self.with(|other| other == *place).is_some_and(|shown| this.is_among(shown))
-                };
-                let enough = suspects.iter().copied().take(SPECIFIC_MAX).find(suffices);
-                if let Some(place) = enough {
-                    return Some(Blame::Several { enough: Some(self.injected[place].0) });
-                }
-                // To say that no single fault is needed, the other faults must be tested too.
-                for place in (0..count).filter(|place| !suspects.contains(place)) {
-                    if !this.is_among(self.without(place, place + 1)?) {
-                        return Some(Blame::Remote);
-                    }
-                }
-                Some(Blame::Several { enough: None })
+        if !faults.is_empty() {
+            return Some(Blame::Each { faults, is_complete, breaks_anyway });
+        }
+        if !is_complete {
+            return None;
+        }
+        if suspects.is_empty() {
+            return Some(if breaks_anyway {
+                Blame::None { is_same: false }
+            } else {
+                Blame::Remote
+            });
+        }
+        let suffices = |place: &usize| {
+            self.with(|other| other == *place).is_some_and(|shown| this.is_among(shown))
+        };
+        if let Some(place) = suspects.iter().copied().take(SPECIFIC_MAX).find(suffices) {
+            return Some(Blame::Several { enough: Some(self.injected[place].0) });
+        }
+        // To say that no single fault is needed, the other faults must be tested too.
+        for place in (0..count).filter(|place| !suspects.contains(place)) {
+            if !this.is_among(self.without(place, place + 1)?) {
+                return Some(Blame::Remote);
             }
         }
+        Some(Blame::Several { enough: None })
     }
 
     /// The number of first faults with which the anomaly happens, while it does not with one less.
@@ -208,9 +215,10 @@ impl<'a> Needed<'a> {
         let (mut too_few, mut enough) = if is_enough { (0, before) } else { (before, all) };
         while too_few + 1 < enough {
             let count = too_few.midpoint(enough);
-            match this.is_among(self.without(count, all)?) {
-                true => enough = count,
-                false => too_few = count,
+            if this.is_among(self.without(count, all)?) {
+                enough = count;
+            } else {
+                too_few = count;
             }
         }
         Some(enough)
@@ -231,9 +239,10 @@ impl<'a> Needed<'a> {
         let kept = (0..self.injected.len()).filter(|place| stays(*place));
         let whole = Trial::with(kept.map(|place| self.injected[place].0));
         // The run without faults is whole, because it also shows whether the guarantee breaks anyway.
-        let is_calm = whole == Trial::with([]);
-        let until_ns = self.until_ns.filter(|_| !is_calm && !self.shown.contains_key(&whole));
-        Trial { until_ns, ..whole }
+        if whole == Trial::with([]) || self.shown.contains_key(&whole) {
+            return whole;
+        }
+        Trial { until_ns: self.until_ns, ..whole }
     }
 
     fn judged(&mut self, trial: &Trial) -> Option<&Judged> {

@@ -53,18 +53,6 @@ impl Explanation {
     }
 }
 
-fn explanation(
-    summary: String,
-    sentences: impl IntoIterator<Item = Option<Sentence>>,
-) -> Option<Explanation> {
-    Some(Explanation::new(summary, sentences.into_iter().flatten()))
-}
-
-/// A sentence that tells of no fault.
-fn timed(ns: u64, words: String) -> Option<Sentence> {
-    Some(Sentence::at(ns, words))
-}
-
 type Rule = fn(&AnomalyContext<'_>) -> Option<Explanation>;
 
 const OF_SYSTEMS: &[Rule] = &[

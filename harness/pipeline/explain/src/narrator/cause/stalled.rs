@@ -89,7 +89,9 @@ fn by_times<'a>(
     first_ns: Option<u64>,
     run: Runner<'_>,
 ) -> Option<Race<'a>> {
-    (!context.is_outage() && context.is_of_timing()).then_some(())?;
+    if context.is_outage() || !context.is_of_timing() {
+        return None;
+    }
     let until_ns = context.named.iter().map(|one| one.complete.ns).max()?;
     let at_failpoint = context.stops(0..=until_ns).rev().find_map(|stop| {
         during(

@@ -34,6 +34,11 @@ pub(crate) struct Stop<'a> {
 }
 
 impl<'a> Stop<'a> {
+    /// The stops by all faults, in order of time.
+    pub fn of_run(timeline: &Timeline<'a>) -> Vec<Self> {
+        Self::all(timeline, &Vec::from_iter(0..timeline.run.faults.len()))
+    }
+
     /// The stops by these faults, in order of time.
     pub fn all(timeline: &Timeline<'a>, faults: &[usize]) -> Vec<Self> {
         if !timeline.is_observed() {
@@ -70,9 +75,7 @@ impl<'a> Stop<'a> {
         let FactRecord { node, ns, fact: Fact::Crashed | Fact::Paused } = *record else {
             return None;
         };
-        let reached =
-            timeline.trace.failpoints.iter().find(|(at_ns, at, _)| (*at_ns, *at) == (ns, node));
-        let failpoint = reached.map(|(.., name)| name.as_str());
+        let failpoint = timeline.failpoint(node, ns).map(SmolStr::as_str);
         let is_its = |fault: &ResolvedFault| match failpoint {
             Some(_) => {
                 fault.settings.choice("point").as_deref() == failpoint && is_active(fault, ns)
@@ -114,10 +117,13 @@ impl<'a> Stop<'a> {
             let hit = hit_of(fault).filter(|hit| hits.contains(hit))?;
             let along = fault.settings.target("along");
             let is_aimed = fault.nodes.is_empty() || fault.nodes.contains(name) || along.is_some();
+            if !is_aimed {
+                return None;
+            }
             // Wrack can notice several failpoints at once.
             let is_unlike =
                 stack.map(|seen| (seen.hit != hit, fault.settings.choice("point") != point(seen)));
-            Some((distance_ns(fault, ns).filter(|_| is_aimed)?, is_unlike, at, hit))
+            Some((distance_ns(fault, ns)?, is_unlike, at, hit))
         });
         let (.., fault, hit) = fitting.min()?;
         let is_orderly = stops_later(&timeline.run.faults[fault]);
@@ -138,11 +144,7 @@ impl<'a> Stop<'a> {
             Hit::Pause => "is paused",
             Hit::Stall => "a thread stalls",
         };
-        self.labelled(words, label)
-    }
 
-    /// Like [`Self::within`], with another label for diagrams.
-    pub(super) fn labelled(self, words: String, label: &str) -> Sentence {
         let sentence = Sentence { fault_ns: Some(self.ns), ..Sentence::at(self.ns, words) };
         sentence.anchor(self.node, AnchorKind::Fault, label)
     }
@@ -170,8 +172,10 @@ impl<'a> Stop<'a> {
     /// Why the line at which it stood is not known, without the remedy, which a note has.
     pub fn lack(self) -> Option<String> {
         let stack = &self.stack?.stack;
-        let has_line = stack.frames.iter().any(|frame| frame.is_own && frame.line > 0);
-        stack.missing.as_ref().filter(|_| !has_line).map(stack::missing)
+        if stack.frames.iter().any(|frame| frame.is_own && frame.line > 0) {
+            return None;
+        }
+        stack.missing.as_ref().map(stack::missing)
     }
 }
 
@@ -188,7 +192,10 @@ impl fmt::Display for Stop<'_> {
 }
 
 fn point(stood: &FaultBacktrace) -> Option<SmolStr> {
-    let (id, _) = stood.place.filter(|_| stood.passed_ns.is_none())?;
+    if stood.passed_ns.is_some() {
+        return None;
+    }
+    let (id, _) = stood.place?;
     Some(format!("{}{id:08x}", failpoints::PLACE).into())
 }
 

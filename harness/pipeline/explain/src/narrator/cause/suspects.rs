@@ -55,7 +55,7 @@ pub struct Likelihood {
 pub fn find_all(timeline: &Timeline<'_>, anomaly: &Anomaly) -> Vec<Suspect> {
     let faults = &timeline.run.faults;
     let reach = Reach::new(timeline, &first_harm(anomaly, timeline.run));
-    let stops = Stop::all(timeline, &Vec::from_iter(0..faults.len()));
+    let stops = Stop::of_run(timeline);
     let suspect = |(at, fault): (usize, &ResolvedFault)| {
         let own = Vec::from_iter(stops.iter().copied().filter(|stop| stop.fault == at));
         let first_ns = match FaultProfile::of_kind(&fault.kind).stop_time() {
@@ -90,7 +90,7 @@ pub(super) fn separate<'a>(timeline: &Timeline<'a>, anomaly: &Anomaly) -> Vec<&'
     let run = timeline.run;
     let change_ns = |one| changes(run, one).iter().map(|change| change.invoke.ns).max();
     let Some(own_ns) = change_ns(anomaly) else { return Vec::new() };
-    let mut losses = Stop::all(timeline, &Vec::from_iter(0..run.faults.len()));
+    let mut losses = Stop::of_run(timeline);
     losses.retain(|stop| is_lossy(timeline, *stop));
     let is_apart = |ns: u64| losses.iter().any(|loss| (ns <= loss.ns) != (own_ns <= loss.ns));
     let others = run.anomalies().filter(|other| other.code == anomaly.code);

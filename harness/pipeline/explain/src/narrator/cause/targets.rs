@@ -42,7 +42,7 @@ pub(crate) fn sparing(
     let hit = members(timeline, at).into_iter().filter(|node| !spared.contains(&(at, *node)));
     let target = Setting::Target(Target::Nodes(hit.map(|it| timeline.name(it).into()).collect()));
     let first = Stop::all(timeline, &[at]).first().copied();
-    let trapped = first.filter(|_| entry.fault.kind == FaultKind::Failpoint);
+    let trapped = if entry.fault.kind == FaultKind::Failpoint { first } else { None };
     let Some(stop) = trapped.filter(|stop| spared.contains(&(at, stop.node))) else {
         let key = if trapped.is_some() { "along" } else { "target" };
         entry.fault.settings.0.insert(key.into(), target);

@@ -67,8 +67,15 @@ impl Reruns for Trials<'_> {
 
 impl<'a> Trials<'a> {
     pub fn new(case: Case<'a>, timeline: &'a Timeline<'a>, is_over: &'a dyn Fn() -> bool) -> Self {
-        let (shown, codes, may_run) = Default::default();
-        Self { case, timeline, is_over, shown, codes, may_run, earlier: 0 }
+        Self {
+            case,
+            timeline,
+            is_over,
+            shown: BTreeMap::new(),
+            codes: BTreeSet::new(),
+            may_run: false,
+            earlier: 0,
+        }
     }
 
     /// Gives the next anomaly of a guarantee runs of its own, as if it were the first.

@@ -103,7 +103,9 @@ impl Builder<'_> {
             return Some(format!("{retry}{}", phrase::request(operation)));
         }
         let content = content(timeline, event);
-        if let Some(MessageContent::Text(words)) = content.filter(|_| timeline.is_observed()) {
+        if timeline.is_observed()
+            && let Some(MessageContent::Text(words)) = content
+        {
             return Some(text::label(words));
         }
         let term = content.map_or(Term::NIL, MessageContent::term);
@@ -117,8 +119,10 @@ impl Builder<'_> {
             let calls = Vec::from_iter(operations.into_iter().map(phrase::call));
             return Some(format!("{kind}: {}", calls.join(", ")));
         }
-        let number = first_number(&term).filter(|_| timeline.is_server(arrow.to));
-        Some(kind + &number.unwrap_or_default())
+        if !timeline.is_server(arrow.to) {
+            return Some(kind);
+        }
+        Some(kind + &first_number(&term).unwrap_or_default())
     }
 
     /// The operations in a message that its label names: the followed ones, or else a few on the affected key.
@@ -141,8 +145,10 @@ fn first_number(message: &Term) -> Option<String> {
     let is_named = |field: &&term::Field| !field.label.is_empty() && field.label != "number";
     message.fields().iter().filter(is_named).find_map(|field| {
         let Term::Integer(number) = field.value else { return None };
-        let epoch = u64::try_from(number).ok().filter(|_| field.label == "epoch");
-        let number = epoch.map_or_else(|| number.to_string(), place);
+        let number = match u64::try_from(number) {
+            Ok(epoch) if field.label == "epoch" => place(epoch),
+            _ => number.to_string(),
+        };
         Some(format!(" ({} {number})", text::label(&field.label)))
     })
 }

@@ -55,7 +55,9 @@ impl<'a> Builder<'a> {
 
     /// Adds a crash or a pause, and how the node came back.
     fn add_stop(&mut self, stop: &FactRecord, mut label: String) {
-        if let Some(failpoint) = self.failpoint(stop).filter(|_| label == self.fact_label(stop)) {
+        if label == self.fact_label(stop)
+            && let Some(failpoint) = self.failpoint(stop)
+        {
             label += &format!(" at `{}`", text::label(failpoint));
         }
         let row = Row::note(stop.ns, stop.node, label).with_tone(Tone::Fault);
@@ -94,9 +96,7 @@ impl<'a> Builder<'a> {
     }
 
     fn failpoint(&self, stop: &FactRecord) -> Option<&'a str> {
-        let mut reached = self.timeline.trace.failpoints.iter();
-        let (.., name) = reached.find(|(ns, node, _)| *ns == stop.ns && *node == stop.node)?;
-        Some(name.as_str())
+        Some(self.timeline.failpoint(stop.node, stop.ns)?.as_str())
     }
 }
 

@@ -26,8 +26,7 @@ pub(super) fn exchange(flow: &Flow<'_>, operation: &Operation) -> Exchange {
         ns: flow.sent_ns(message),
         stage: Stage::Send,
     };
-    let Some((answer, asked_ns)) = answer(flow, operation, client).filter(|_| !operation.is_info())
-    else {
+    let Some((answer, asked_ns)) = answer(flow, operation, client) else {
         return Exchange { request: leg(flow[first].to, first), ..with_server(responder) };
     };
     let is_answered = |one: &MessageId| {
@@ -44,6 +43,9 @@ pub(super) fn exchange(flow: &Flow<'_>, operation: &Operation) -> Exchange {
 
 /// The message that completed an operation, and when the operation had reached its sender.
 fn answer(flow: &Flow<'_>, operation: &Operation, client: NodeIndex) -> Option<(MessageId, u64)> {
+    if operation.is_info() {
+        return None;
+    }
     let ns = operation.complete.ns;
     flow.inbox(client, flow.between(ns, ns)).rev().find_map(|(_, answer)| {
         // A client may be answered by another node than the one that it asked.

@@ -134,7 +134,10 @@ impl<'a> Harm<'a> {
 
     /// The clients that had at least 90% of the bad requests, if others were busy meanwhile and fared far better.
     pub fn clients(&self) -> Option<Mechanism> {
-        let span = self.span().filter(|_| self.bad.len() >= CLIENT_REQUESTS_MIN)?;
+        if self.bad.len() < CLIENT_REQUESTS_MIN {
+            return None;
+        }
+        let span = self.span()?;
         let mut counts = BTreeMap::<NodeIndex, (usize, usize)>::new();
         for request in self.bad.iter().chain(&self.good).filter(|one| span.contains(one.from_ns)) {
             let (bad, all) = counts.entry(self.client(request)?).or_default();

@@ -170,9 +170,10 @@ impl Miss<'_> {
             WaitKind::Failed(CallError::BreakerOpen | CallError::NoReplica) => {
                 earlier_calls(paths, wait, true)
             }
-            WaitKind::Unreachable(Absence::CutOff) | WaitKind::Lost => {
-                let is_request = matches!(self.profile, Profile::Requests(_));
-                Vec::from_iter(self.no_failover(wait.node).filter(|_| is_request))
+            WaitKind::Unreachable(Absence::CutOff) | WaitKind::Lost
+                if matches!(self.profile, Profile::Requests(_)) =>
+            {
+                Vec::from_iter(self.no_failover(wait.node))
             }
             _ => Vec::new(),
         };
@@ -243,7 +244,10 @@ impl Miss<'_> {
     }
 
     fn clients_cut_off(&self) -> Option<Mechanism> {
-        let fault = self.blame?.fault().filter(|_| self.run.call_graph.is_none())?;
+        if self.run.call_graph.is_some() {
+            return None;
+        }
+        let fault = self.blame?.fault()?;
         let span = Period::of_fault(&self.run.faults[fault], self.run)?;
         let mut clients = BTreeSet::new();
         let mut requests = 0;
@@ -278,13 +282,11 @@ impl Miss<'_> {
             let position = self.facts.partition_point(|record| record.ns < period.from_ns);
             Some(self.facts.get(position).filter(|record| record.ns == period.from_ns)?.node)
         };
-        let are_incidents = matches!(self.profile, Profile::Incidents | Profile::Violations(_));
-        let nodes = self.harm.periods.iter().filter(|_| are_incidents).filter_map(reporter);
-        Some(Mechanism::Occurrences {
-            from_ns,
-            to_ns,
-            nodes: Vec::from_iter(BTreeSet::from_iter(nodes)),
-        })
+        let mut nodes = BTreeSet::new();
+        if matches!(self.profile, Profile::Incidents | Profile::Violations(_)) {
+            nodes.extend(self.harm.periods.iter().filter_map(reporter));
+        }
+        Some(Mechanism::Occurrences { from_ns, to_ns, nodes: Vec::from_iter(nodes) })
     }
 
     fn failed_action(&self) -> Option<Mechanism> {
@@ -301,7 +303,7 @@ impl Miss<'_> {
 fn earlier_calls(paths: &Paths<'_>, wait: &Wait, must_have_failed: bool) -> Vec<Mechanism> {
     // A breaker may have opened long before the traced time, and older calls in the trace had nothing to do with that.
     let is_breaker = wait.kind == WaitKind::Failed(CallError::BreakerOpen);
-    let opened_by = paths.last_failed_call(wait).filter(|_| is_breaker);
+    let opened_by = if is_breaker { paths.last_failed_call(wait) } else { None };
     let traced = paths
         .earlier_call(wait, must_have_failed)
         .filter(|(call, _)| opened_by.is_none_or(|failed| failed.start_ns <= call.to_ns + SECOND));
@@ -311,8 +313,11 @@ fn earlier_calls(paths: &Paths<'_>, wait: &Wait, must_have_failed: bool) -> Vec<
         return Vec::from_iter(fate.map(Mechanism::EarlierCalls));
     };
     let period = Period { from_ns: call.from_ns, to_ns: call.to_ns };
-    let held = load::workers_held(paths.tracer.run, paths.tracer.tasks, fate.node, period)
-        .filter(|_| is_overload(&fate));
+    let held = if is_overload(&fate) {
+        load::workers_held(paths.tracer.run, paths.tracer.tasks, fate.node, period)
+    } else {
+        None
+    };
     let is_check = call.served == NO_REQUEST && wait.kind == WaitKind::Failed(CallError::NoReplica);
     let first =
         if is_check { Mechanism::HealthChecks(fate) } else { Mechanism::EarlierCalls(fate) };

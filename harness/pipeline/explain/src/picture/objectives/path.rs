@@ -251,7 +251,10 @@ impl<'a> Walk<'a> {
         let stopped = replica.filter(|node| tracer.stopped(*node, frame.period).is_some());
         self.idle(WaitKind::Held.at(stopped.unwrap_or(origin)), None, frame, frame.period);
         // Nothing shows that the change is still at its origin.
-        self.spans.iter().any(|span| span.wait.kind != WaitKind::Held).then_some(())
+        if self.spans.iter().all(|span| span.wait.kind == WaitKind::Held) {
+            return None;
+        }
+        Some(())
     }
 
     /// While the receiver of a change is stopped, the nodes before it only retry, so their timers do not decide the wait.

@@ -48,7 +48,8 @@ fn costs(run: &Run, objective: &Sampled) -> Vec<u64> {
         let begun =
             run.faults.iter().enumerate().filter_map(|(at, it)| Some((at, it.injected_ns?)));
         let begun = begun.filter(|(_, injected_ns)| *injected_ns <= ns + UNDER_WAY_NS);
-        let next = match owner.filter(|_| ns - last_ns <= PAUSE_NS_MAX) {
+        let streak = if owner.is_some() && ns - last_ns <= PAUSE_NS_MAX { owner } else { None };
+        let next = match streak {
             None => {
                 begun.min_by_key(|(at, injected_ns)| (is_healed(*at), injected_ns.abs_diff(ns)))
             }

@@ -104,8 +104,11 @@ impl<'a> Trials<'a> {
             let is_worse = |faults: &[usize]| {
                 excess(faults).zip(excess(&[])).is_some_and(|(with, calm)| 4 * with > 5 * calm)
             };
-            let suspects = causes.iter().take(SINGLES_MAX).filter(|_| is_worse(&causes));
-            let worst = suspects.copied().find(|fault| is_worse(&[*fault]));
+            let worst = causes
+                .iter()
+                .copied()
+                .take(SINGLES_MAX)
+                .find(|fault| is_worse(&causes) && is_worse(&[*fault]));
             chart.blame = Some(worst.map_or(Blame::NoFault, Blame::Worsened));
             return chart;
         }
@@ -119,7 +122,7 @@ impl<'a> Trials<'a> {
         let Some(&likeliest) = causes.first() else { return chart };
         let needed = self.smallest(&causes, &|faults| met(faults) == Some(false));
         let is_tested = met(&[]) != Some(false) && !self.was_denied.get();
-        let Some(needed) = needed.filter(|_| is_tested) else {
+        let (Some(needed), true) = (needed, is_tested) else {
             return ObjectiveChart { blame: Some(Blame::Suspected(likeliest)), ..chart };
         };
         let others = Vec::from_iter(causes.iter().copied().filter(|one| !needed.contains(one)));
@@ -209,7 +212,8 @@ fn is_about_requests(slo: &Objective) -> bool {
 
 /// Gives the SLO the times that it selected in this run, so that a rerun without its fault measures the same times.
 fn fix_times(slo: &mut Objective, run: &Run) {
-    if let Some(span) = slo.selection.span.as_ref().filter(|_| slo.metric != MetricId::DrainTime)
+    if slo.metric != MetricId::DrainTime
+        && let Some(span) = slo.selection.span.as_ref()
         && let Ok(Spans(ranges)) = Spans::of(run, Some(span))
     {
         slo.selection.span = Some(TimeSpan::Between(ranges));

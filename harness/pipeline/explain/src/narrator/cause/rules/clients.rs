@@ -11,7 +11,10 @@ const ADVICE: &str = "The program may still wait for a member, also on a connect
 
 /// Whether clients waited in vain, while most later operations of others succeeded.
 pub fn are_others_served(context: &AnomalyContext<'_>) -> bool {
-    let Some(own) = context.named.first().filter(|_| context.is_outage()) else { return false };
+    if !context.is_outage() {
+        return false;
+    }
+    let Some(own) = context.named.first() else { return false };
     // A request that arrives can fail because of the data of its key.
     let has_arrived = context.timeline.served(own).is_some();
     let later = context.timeline.run.history.operations.iter().filter(|one| {
@@ -26,7 +29,9 @@ pub fn are_others_served(context: &AnomalyContext<'_>) -> bool {
 
 /// Tells of a client program that did not answer in such an outage.
 pub fn silent_program(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    (context.has_client_program && are_others_served(context)).then_some(())?;
+    if !context.has_client_program || !are_others_served(context) {
+        return None;
+    }
     let what = request(context.named.iter().copied().find(|one| has_timed_out(one))?);
     let summary =
         format!("A client program gave no answer to {what}, while the system served other clients");

@@ -245,8 +245,10 @@ fn acknowledged_despite<'c>(
 
 /// The last damage by a fault.
 fn damage(context: &AnomalyContext<'_>, fault: &ResolvedFault) -> Option<Explanation> {
-    let (from_ns, to_ns) =
-        fault.effect_span_ns.filter(|_| fault.kind != FaultKind::PowerFailure)?;
+    if fault.kind == FaultKind::PowerFailure {
+        return None;
+    }
+    let (from_ns, to_ns) = fault.effect_span_ns?;
     context.timeline.run.events.iter().rev().find_map(|one| {
         let (words, name) = (disk::damage(one.damage()?), context.name(one.node));
         let is_its = (from_ns..=to_ns.min(context.at_ns)).contains(&one.ns)

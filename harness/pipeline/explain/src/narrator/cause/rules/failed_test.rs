@@ -27,7 +27,7 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let needs_faults = !context.happens_without_faults;
     let since_ns = if needs_faults { fault_ns? } else { 0 };
     // An error that stopped while the test kept failing, such as "the database is starting up", is not its cause.
-    let last_failure = test_runs::last_failure(run).filter(|_| failed.is_after_faults);
+    let last_failure = if failed.is_after_faults { test_runs::last_failure(run) } else { None };
     let last_failure = last_failure.unwrap_or(failed.began_ns..=context.at_ns);
     let errors = run.events.iter().filter_map(|event| Some((event, event.errors()?)));
     let fitting = errors.filter(|(event, errors)| {

@@ -38,7 +38,9 @@ struct Silence<'a> {
 
 /// Reports the first request without an answer, the calls that it waited for, and the stacks of the stuck threads.
 pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    context.is_outage().then_some(())?;
+    if !context.is_outage() {
+        return None;
+    }
     let silences = context.named.iter().filter_map(|operation| silence(context, operation));
     let silence = silences.min_by_key(|silence| silence.operation.is_ok())?;
     let all_threads = &context.timeline.trace.threads;
@@ -86,7 +88,7 @@ pub fn waits(context: &AnomalyContext<'_>) -> Option<Explanation> {
         request(silence.operation),
         silence.length()
     );
-    if let Some(group) = groups.first().filter(|_| has_stuck) {
+    if has_stuck && let Some(group) = groups.first() {
         let place = stack::words(&group.stack);
         explanation.summary =
             Some(format!("{unanswered}, with {} stuck {place}", subject(context, group)));

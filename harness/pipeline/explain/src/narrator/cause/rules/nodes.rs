@@ -6,8 +6,8 @@ use wrack_history::{Fact, FactRecord, FaultKind, NodeIndex};
 use wrack_plain_text::fault;
 use wrack_plain_text::text::{moment, short_duration};
 
-use super::{Explanation, members, timed};
-use crate::narrator::cause::context::AnomalyContext;
+use super::{Explanation, members};
+use crate::narrator::cause::context::{AnomalyContext, Sentence};
 use crate::narrator::cause::stop::Stop;
 
 /// A member may not accept connections for this long after its restart.
@@ -15,7 +15,10 @@ const STARTING_NS: u64 = SECOND;
 
 /// A member of a running system exited: it tells the stops that this needs, and since when that process had run.
 pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
-    let node = *context.anomaly.nodes.first().filter(|_| context.is_exit())?;
+    if !context.is_exit() {
+        return None;
+    }
+    let node = *context.anomaly.nodes.first()?;
     let is_restart = |one: &&FactRecord| {
         one.node == node && one.ns <= context.at_ns && matches!(one.fact, Fact::Booted { .. })
     };
@@ -36,7 +39,8 @@ pub fn exit(context: &AnomalyContext<'_>) -> Option<Explanation> {
         let place = hit.stop.place().map(|place| format!(" {place}")).unwrap_or_default();
         format!("{name} failed to recover after it {verb}{place}")
     });
-    let mut exit = Explanation { summary, ..Explanation::from_steps(timed(context.at_ns, words)) };
+    let mut exit =
+        Explanation { summary, ..Explanation::from_steps([Sentence::at(context.at_ns, words)]) };
     if let Some(index) = restart.and_then(|restart| outage_around(context, restart)) {
         let outage = fault::in_time(&context.timeline.run.faults[index]);
         let words =
@@ -79,7 +83,7 @@ fn missing_member<'a>(
                 && (crash.ns..context.at_ns.saturating_sub(STARTING_NS)).contains(&one.ns)
         })
     };
-    let stops = Stop::all(timeline, &Vec::from_iter(0..timeline.run.faults.len()));
+    let stops = Stop::of_run(timeline);
     let crash = stops.into_iter().rfind(|stop| {
         stop.is_crash() && stop.node != node && stop.ns <= context.at_ns && !is_back(stop)
     })?;

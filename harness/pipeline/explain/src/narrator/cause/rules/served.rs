@@ -44,10 +44,14 @@ pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
         Explanation::from_steps(told.iter().map(|one| with_sync(context, one, &hits)))
     });
     // Any mechanism says more than the name of the member that went silent.
-    let symptom = own.summary.take_if(|_| own.is_symptom);
+    let symptom = if own.is_symptom { own.summary.take() } else { None };
     own.is_symptom = false;
-    let program = clients::silent_program(context).filter(|_| own.summary.is_none());
-    let mut all = own.and(program.unwrap_or_default()).and(harm);
+    if own.summary.is_none()
+        && let Some(program) = clients::silent_program(context)
+    {
+        own = own.and(program);
+    }
+    let mut all = own.and(harm);
     let error = hits.last().and_then(|hit| hit.first_error(context)).or_else(|| outage(context));
     all.sentences
         .extend([error, takeover(context), trails::later_trace(context)].into_iter().flatten());
@@ -69,15 +73,15 @@ pub fn operations(context: &AnomalyContext<'_>) -> Option<Explanation> {
 
 /// An operation. Of a change whose member then lost data, it tells whether that had synced.
 fn with_sync(context: &AnomalyContext<'_>, one: &Operation, hits: &[FaultHit<'_>]) -> Sentence {
-    let answer = context.timeline.served(one).filter(|_| one.is_ok() && !context.only_reads(one));
-    let sync = answer.and_then(|by| {
-        let later = hits.iter().filter(|hit| by.sent_ns <= hit.stop.ns);
-        let loss =
-            later.filter(|hit| hit.stop.node == by.node).find_map(|hit| hit.losses.first())?;
-        Some(outcome::sync(context, by, loss.lost))
-    });
     let mut step = outcome::step(context, one);
-    step.words.extend(sync);
+    if !one.is_ok() || context.only_reads(one) {
+        return step;
+    }
+    let Some(by) = context.timeline.served(one) else { return step };
+    let later = hits.iter().filter(|hit| hit.stop.node == by.node && by.sent_ns <= hit.stop.ns);
+    if let Some(loss) = later.flat_map(|hit| &hit.losses).next() {
+        step.words += &outcome::sync(context, by, loss.lost);
+    }
     step
 }
 
@@ -105,8 +109,9 @@ fn outage(context: &AnomalyContext<'_>) -> Option<Sentence> {
 fn out_of_touch(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<String> {
     let (timeline, &[change, read]) = (context.timeline, told) else { return None };
     let (writer, reader) = (timeline.served(change)?, timeline.served(read)?);
-    (change.precedes(read) && context.only_reads(read) && !context.only_reads(change))
-        .then_some(())?;
+    if !change.precedes(read) || !context.only_reads(read) || context.only_reads(change) {
+        return None;
+    }
     let last = timeline.heard(reader.node, 0..=reader.sent_ns).rfind(|one| one.peer == writer.node);
     let last_ns = last.map(|one| one.ns).filter(|ns| *ns < writer.asked_ns)?;
     let is_writer_at_fault =

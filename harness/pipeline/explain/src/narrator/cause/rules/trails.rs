@@ -95,7 +95,9 @@ pub fn last_trace(context: &AnomalyContext<'_>) -> Option<Explanation> {
         (trail::of(run, context.anomaly), trail::followed(&run.history, context.anomaly));
     // What a disk has lost says more than the last message.
     let has_lost = change.is_some() && hits.iter().any(|hit| !hit.losses.is_empty());
-    (trail.len() < trail::SHOWN_MAX && !has_lost && !context.is_outage()).then_some(())?;
+    if trail.len() >= trail::SHOWN_MAX || has_lost || context.is_outage() {
+        return None;
+    }
     let (sent, last) = trail.iter().rfind(|(_, one)| is_inside(context, one))?;
     let subject = change.map_or("its row".into(), trail::subject);
     let trace = format!("The last trace of {subject} is what {}", origin(context, sent, last));
@@ -106,7 +108,10 @@ pub fn last_trace(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let error = trail.iter().find(|(record, one)| one.is_error && is_own(record));
     let error = error.map(|(it, one)| anchored(it, one, describe_mention(context, it, one)));
     let down = |node| {
-        let ns = crash(context, node, sent.ns).filter(|_| !context.is_tested)?;
+        if context.is_tested {
+            return None;
+        }
+        let ns = crash(context, node, sent.ns)?;
         Some(Sentence::at(ns, format!("{} went down at {}", context.name(node), moment(ns))))
     };
     let crashes = last.to.into_iter().chain([sent.node]).filter_map(down);

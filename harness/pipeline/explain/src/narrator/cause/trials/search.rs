@@ -319,9 +319,10 @@ mod tests {
                 faults.iter().rev().find_map(|at| is_broken_by[*at]).unwrap_or(false)
             };
             let all = Vec::from_iter(0..is_broken_by.len());
-            let Some(culprit) = (0..all.len()).rfind(|at| !is_broken(&all[..*at])).filter(|_| is_broken(&all)) else {
+            if !is_broken(&all) {
                 return Ok(());
-            };
+            }
+            let culprit = (0..all.len()).rfind(|at| !is_broken(&all[..*at])).unwrap();
             // The system may have had no chance to work during the harmless faults before the culprit.
             let harmless = is_broken_by[..culprit].iter().rev().take_while(|it| it.is_none());
             let worked_ns = 10 * (culprit - harmless.count().min(interruptions)) as u64;

@@ -23,7 +23,9 @@ pub(super) fn find(paths: &Paths<'_>) -> Option<Mechanism> {
 /// the others may then be retries.
 fn calls_beside<'a>(paths: &'a Paths<'_>, span: &Span) -> Option<Vec<&'a TaskSpan>> {
     let tracer = &paths.tracer;
-    matches!(span.wait.kind, WaitKind::Call(_)).then_some(())?;
+    if !matches!(span.wait.kind, WaitKind::Call(_)) {
+        return None;
+    }
     let parts = &tracer.run.call_graph.as_ref()?.parts;
     let callee = parts.iter().find(|part| part.nodes.contains(&span.wait.peer))?;
     let is_own = |task: &&TaskSpan| task.wait == span.wait && task.from_ns == span.from_ns;

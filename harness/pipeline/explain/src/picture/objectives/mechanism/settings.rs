@@ -34,10 +34,10 @@ impl Miss<'_> {
         let mut best = None;
         let mut least = whole / 2;
         for (setting, rerun) in reruns.take(self.trials.affordable(2, 6)) {
-            let Some(damage) = self.damage(&rerun).filter(|_| !self.has_side_effects(&rerun))
-            else {
+            if self.has_side_effects(&rerun) {
                 continue;
-            };
+            }
+            let Some(damage) = self.damage(&rerun) else { continue };
             let slo = &rerun.slos[self.place];
             let measured = slo.measured?.number;
             // Any change can tip a narrow miss by chance, so it must also remove a fifth of the damage.

@@ -82,7 +82,7 @@ impl Walk<'_> {
         let mut tasks = tracer.tasks_of(served).iter();
         let is_passed_on =
             tasks.any(|task| task.wait.kind.is_failure() && task.to_ns == way_back.from_ns);
-        if let Some(refusal) = refusal(flow[answer].content).filter(|_| !is_passed_on) {
+        if !is_passed_on && let Some(refusal) = refusal(flow[answer].content) {
             self.fail(refusal.at(callee), frame, answered_ns);
         }
         Some(answered_ns)

@@ -64,7 +64,9 @@ impl Walk<'_> {
         let tracer = self.tracer;
         let flow = &tracer.flow;
         let Message { from, to, sent, kind, .. } = flow[send];
-        (tracer.run.service_map.is_some() && kind == "Events" && self.is_own(send)).then_some(())?;
+        if tracer.run.service_map.is_none() || kind != "Events" || !self.is_own(send) {
+            return None;
+        }
         let (queued, _) = flow
             .noting(self.operation?)
             .find(|(step, _)| flow[*step].node == from && *step < sent)?;
@@ -90,12 +92,15 @@ impl Walk<'_> {
         };
         let (passed_over, ahead): (Vec<_>, Vec<_>) =
             answers.partition(|it| flow[*it].operations.iter().all(is_later));
-        let Some(last) = passed_over.last().filter(|_| passed_over.len() >= AHEAD_MIN) else {
+        if passed_over.len() < AHEAD_MIN {
             // The consumer's time for the events ahead is this event's wait.
-            (ahead.len() >= AHEAD_MIN && tracer.stopped(to, period).is_none()).then_some(())?;
+            if ahead.len() < AHEAD_MIN || tracer.stopped(to, period).is_some() {
+                return None;
+            }
             self.push(WaitKind::Queue.at(to), frame, period);
             return Some((queued, None));
-        };
+        }
+        let last = passed_over.last()?;
         let has_queued = ahead.iter().filter(|it| *it > last).count() >= AHEAD_MIN;
         let freed_ns = if has_queued { flow.sent_ns(*last) } else { period.to_ns };
         self.push(WaitKind::Queue.at(to), frame, period.clip(freed_ns, u64::MAX));
@@ -143,7 +148,7 @@ impl Walk<'_> {
             Trigger::Timer(_) => WaitKind::Timer,
             _ => WaitKind::Held,
         };
-        let next = send.filter(|_| is_towards_server && answered.is_none());
+        let next = if is_towards_server && answered.is_none() { send } else { None };
         if let Some((call, wait, expired_ns)) = self.expired_call(step, from_ns) {
             self.push(wait, frame, Period { from_ns: flow.sent_ns(call), to_ns: expired_ns });
             self.push(usual.at(node), frame, Period { from_ns: expired_ns, to_ns: ns });

@@ -35,7 +35,10 @@ pub fn operations<'s>(
 
 /// If the anomaly names only reads of a counter: the last increment before them that has a [`rival`].
 fn overlapping_increment<'s>(context: &'s AnomalyContext<'_>) -> Option<&'s Operation> {
-    let read = context.read.filter(|_| context.changes.is_empty() && context.is_of_timing())?;
+    if !context.changes.is_empty() || !context.is_of_timing() {
+        return None;
+    }
+    let read = context.read?;
     context.timeline.run.history.operations.iter().rfind(|one| {
         let is_counted = one.function == "increment" && one.key == read.key && one.is_ok();
         is_counted && one.precedes(read) && rival(context, &[one]).is_some()
@@ -78,7 +81,10 @@ fn steps(transaction: &Value, are_reads: bool) -> impl Iterator<Item = (&Value, 
 /// If the anomaly names only reads: the last change of their key before a disk lost data, or else the first one that a
 /// client sent again during a needed fault.
 fn troubled<'s>(context: &'s AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Option<&'s Operation> {
-    let read = context.named.first().filter(|_| context.changes.is_empty())?;
+    if !context.changes.is_empty() {
+        return None;
+    }
+    let read = context.named.first()?;
     let all = context.timeline.run.history.operations.iter();
     let mut changes = all.filter(|one| {
         one.key == read.key && !context.only_reads(one) && one.invoke < read.complete
@@ -94,6 +100,9 @@ fn troubled<'s>(context: &'s AnomalyContext<'_>, hits: &[FaultHit<'_>]) -> Optio
 fn rival<'s>(context: &'s AnomalyContext<'_>, told: &[&Operation]) -> Option<&'s Operation> {
     let changes = Vec::from_iter(told.iter().filter(|one| !context.only_reads(one)));
     let [change] = changes[..] else { return None };
+    if !context.is_of_timing() || change.function == "txn" {
+        return None;
+    }
     let is_rival = |other: &&Operation| {
         let is_open = !other.precedes(change) && !change.precedes(other);
         let has_changed =
@@ -102,5 +111,4 @@ fn rival<'s>(context: &'s AnomalyContext<'_>, told: &[&Operation]) -> Option<&'s
     };
     let all = context.timeline.run.history.operations.iter().filter(is_rival);
     all.max_by_key(|one| one.complete.ns)
-        .filter(|_| context.is_of_timing() && change.function != "txn")
 }

@@ -5,8 +5,8 @@ use wrack_history::{FaultKind, Operation};
 use wrack_plain_text::operation::request;
 use wrack_plain_text::text::{self, moment};
 
+use super::super::Explanation;
 use super::super::members::FaultHit;
-use super::super::{Explanation, explanation};
 use super::split;
 use crate::narrator::Role;
 use crate::narrator::cause::context::{AnomalyContext, Sentence};
@@ -23,7 +23,10 @@ pub struct MissedChange<'a> {
 
 impl<'a> MissedChange<'a> {
     pub fn find(context: &'a AnomalyContext<'_>) -> Option<Self> {
-        let read = context.read.filter(|_| !context.is_outage())?;
+        if context.is_outage() {
+            return None;
+        }
+        let read = context.read?;
         let change = context.acknowledged().find(|change| context.misses(read, change))?;
         let writer = context.timeline.served(change)?;
         let reader = context.timeline.served(read)?;
@@ -65,9 +68,9 @@ impl<'a> MissedChange<'a> {
         let promotion =
             Sentence::at(new.since_ns, words).state(new.node, format!("promoted to {role}"));
         let is_stopped = context.stop(old.node, 0..=new.since_ns).is_some();
-        let cut = absence(context, old, new.since_ns).filter(|_| !is_stopped);
+        let cut = if is_stopped { None } else { absence(context, old, new.since_ns) };
         let split = split::two_leaders(context, [old.node, new.node], new.since_ns);
-        explanation(summary, [cut, Some(promotion), split])
+        Some(Explanation::new(summary, [cut, Some(promotion), split].into_iter().flatten()))
     }
 
     /// A crash or a partition between the two operations, or a member that answered alone.

@@ -12,7 +12,7 @@ use crate::narrator::observed::Answer;
 
 /// What became of an operation, at the time of its answer; without one, at that of its invocation.
 pub fn step(context: &AnomalyContext<'_>, one: &Operation) -> Sentence {
-    let answer = context.timeline.served(one).filter(|_| one.is_ok());
+    let answer = if one.is_ok() { context.timeline.served(one) } else { None };
     Sentence::at(answer.map_or(one.invoke.ns, |by| by.sent_ns), describe(context, one))
 }
 

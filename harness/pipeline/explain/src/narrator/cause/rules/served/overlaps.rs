@@ -38,12 +38,12 @@ pub fn explain(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<Expl
 /// The changes and transactions that succeeded and were open at the same time.
 fn overlaps(context: &AnomalyContext<'_>, told: &[&Operation]) -> Option<String> {
     // Operations overlap all the time. That explains something only where nothing has failed.
-    if !context.is_of_timing() && context.needed().count() > 0 {
+    if context.is_outage() || !context.is_of_timing() && context.needed().count() > 0 {
         return None;
     }
     let counts =
         |one: &&Operation| one.is_ok() && (one.function == "txn" || !context.only_reads(one));
-    let all = Vec::from_iter(told.iter().copied().filter(counts).filter(|_| !context.is_outage()));
+    let all = Vec::from_iter(told.iter().copied().filter(counts));
     let pairs = (0..all.len()).flat_map(|late| (0..late).map(move |early| [early, late]));
     let overlap = |[one, other]: [&Operation; 2]| {
         let from_ns = one.invoke.ns.max(other.invoke.ns);
