@@ -79,7 +79,7 @@ impl Stored {
     /// Reads the results of the remedies of the step with this index.
     pub fn read(&self, index: usize, out: &Path) -> Result<Vec<RemedyRun>, Failure> {
         let read = |done: &RemedyDone| match &done.outcome {
-            Outcome::Ran { result, .. } => results::read(&out.join(result)).map(Ok),
+            Outcome::Ran { result, .. } => Ok(Ok(results::read(&out.join(result))?)),
             Outcome::NotRun { not_run } => Ok(Err(not_run.clone())),
         };
         self.remedies.iter().filter(|done| done.step == index + 1).map(read).collect()
