@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug, Display};
 use std::sync::Arc;
 
-use wrack_checkers::{clients, explanation, phrase};
+use wrack_checkers::{clients, phrase};
 use wrack_history::{Anomaly, History, Judgement, Moment, Operation, Outcome, Verdict};
 
 /// The columns between two events of a counterexample.
@@ -135,10 +135,10 @@ impl Display for Report {
                 None => write!(to, "valid: the history is linearizable (operations: {count})"),
             };
         };
-        writeln!(to, "INVALID: {}", explanation::headline(anomaly))?;
+        writeln!(to, "INVALID: {}", anomaly.headline())?;
         self.draw(anomaly, to)?;
         writeln!(to)?;
-        if let Some(proof) = explanation::proof(anomaly) {
+        if let Some(proof) = &anomaly.proof {
             write!(to, "\nProof: {proof}.")?;
         }
         if !self.has_clock {

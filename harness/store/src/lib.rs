@@ -7,7 +7,7 @@
 //! | [`stored`] | its `result.json` and `picture.json`: the documented keys, and the typed data beside them |
 //! | `result`, `picture` | the documented keys of each file |
 //! | `facts` | events, and the data of a whole run, as custom facts |
-//! | `notes`, `objectives`, [`doubts`] | notes, SLO charts and doubts as earlier releases stored them |
+//! | `anomalies`, `notes`, `objectives`, [`doubts`] | anomalies, notes, SLO charts and doubts as earlier releases stored them |
 //! | [`summary`] | the `summary.json` of `wrack run` |
 //! | [`sweep`] | the plan and the records of a sweep, and the union of its shards |
 //! | [`baseline`] | the baseline of the gate |
@@ -22,6 +22,7 @@
 //! | certificates | `wrack_runner::recorded::certificate` | they have had only one form, and the verifier refuses any other |
 //! | sessions of `wrack play` | that command | they contain the records of `wrack-play`, a higher layer |
 
+mod anomalies;
 pub mod baseline;
 pub mod doubts;
 mod facts;

@@ -42,6 +42,7 @@ impl From<Run> for ResultKeys {
 impl From<ResultKeys> for Run {
     fn from(ResultKeys(mut run): ResultKeys) -> Self {
         run.scenario_kind = scenario_kind(&run);
+        crate::anomalies::split_texts(&mut run.judgements);
         facts::read_stored(std::mem::take(&mut run.facts), &mut run);
         run
     }

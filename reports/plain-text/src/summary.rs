@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use wrack_guarantees::{EXCESSES, LOST_WRITES, UNLISTED_ANOMALIES, VIOLATIONS, explanation};
+use wrack_guarantees::{EXCESSES, LOST_WRITES, UNLISTED_ANOMALIES, VIOLATIONS};
 use wrack_history::history::Counts;
 use wrack_history::run::{FINAL_READER, TEST_RUNNER};
 use wrack_history::sort::OrderBy;
@@ -169,8 +169,8 @@ fn rank(run: &Run, anomaly: &Anomaly) -> (u64, bool, bool) {
 ///
 /// Explanations from earlier releases and from users' checkers get their guarantee as the kind.
 pub fn finding(anomaly: &Anomaly) -> String {
-    let headline = text::paragraph(explanation::headline(anomaly));
-    if explanation::kind(anomaly).is_some() {
+    let headline = text::paragraph(&anomaly.headline());
+    if anomaly.kind.is_some() {
         return headline;
     }
     format!("{}: {headline}", violation(&anomaly.code))
@@ -178,17 +178,17 @@ pub fn finding(anomaly: &Anomaly) -> String {
 
 /// Whether a text, such as a finding of the gate, quotes the headline of this anomaly.
 pub fn is_quoted_in(anomaly: &Anomaly, text: &str) -> bool {
-    text.contains(explanation::headline(anomaly))
+    text.contains(&anomaly.headline())
 }
 
 /// The words that [`finding`] starts with: `Stale read`.
 pub fn kind(anomaly: &Anomaly) -> &str {
-    explanation::kind(anomaly).unwrap_or_else(|| violation(&anomaly.code))
+    anomaly.kind.as_deref().unwrap_or_else(|| violation(&anomaly.code))
 }
 
 /// The details that [`finding`] omits, such as times or a cycle of transactions.
 pub fn proof(anomaly: &Anomaly) -> Option<String> {
-    explanation::proof(anomaly).map(text::paragraph)
+    anomaly.proof.as_deref().map(text::paragraph)
 }
 
 /// An anomaly of a guarantee in a few words: `not linearizable`.

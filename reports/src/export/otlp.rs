@@ -302,6 +302,6 @@ fn fault_events(fault: &ResolvedFault) -> impl Iterator<Item = Event> {
 
 fn anomaly_event(anomaly: &Anomaly) -> Event {
     let words =
-        vec![word("wrack.anomaly", &anomaly.code), word("wrack.explanation", &anomaly.explanation)];
+        vec![word("wrack.anomaly", &anomaly.code), word("wrack.explanation", &anomaly.to_string())];
     event(anomaly.at_ns.unwrap_or(0), &format!("anomaly {}", anomaly.code), words)
 }

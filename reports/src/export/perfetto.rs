@@ -96,14 +96,14 @@ fn slice(run: &Run, event: &Event) -> Slice {
     let operations = Vec::from_iter(event.operations.iter().map(u64::to_string));
     // The page tells the first anomaly elsewhere.
     let first = summary::first_anomaly(run).filter(|_| event.class == "first");
-    let words = first.map_or(&event.text, |first| &first.explanation);
+    let words = first.map_or_else(|| event.text.clone(), ToString::to_string);
     let slice = Slice {
         node: event.node,
         end_ns: event.end_ns,
         ..Slice::new(event.kind.name(), name.clone(), event.ns)
     };
     slice
-        .with("text", if words == name { "" } else { words })
+        .with("text", if words == *name { "" } else { &words })
         .with("details", event.lines.join("\n"))
         .with("operations", operations.join(", "))
         .with(

@@ -55,7 +55,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
         .flat_map(|(place, group)| &group[usize::from(place < DRAWN_MAX)..]);
     let described = others
         .take(TOLD_MAX)
-        .map(|one| (text::name_of(&one.code), text::full_sentence(&one.explanation)));
+        .map(|one| (text::name_of(&one.code), text::full_sentence(&one.to_string())));
     let described: Vec<_> = described.collect();
     let body = Anomalies {
         left_out: count - drawn.len() - described.len(),

@@ -1,10 +1,10 @@
 //! Places a guarantee's violations in time, and relates them to the faults of the run.
 
 use rustc_hash::{FxHashMap, FxHashSet};
-use wrack_history::extent::{Extent, Mark};
+use wrack_history::extent::{Extent, Mark, Violation};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::sort::OrderBy;
-use wrack_history::{Anomaly, History, Judgement, Moment, Operation};
+use wrack_history::{History, Judgement, Moment, Operation};
 
 use crate::explanation::is_excess;
 use crate::{EXCESSES, LOST_WRITES, UNLISTED_ANOMALIES, VIOLATIONS};
@@ -33,24 +33,6 @@ pub fn excesses(judgement: &Judgement) -> u64 {
         0 => 0,
         _ if listed == judgement.anomalies.len() => violations(judgement),
         _ => judgement.examined.get(EXCESSES).copied().unwrap_or(listed as u64),
-    }
-}
-
-/// One violation of a guarantee.
-#[derive(Clone, Copy, Debug)]
-pub struct Violation {
-    /// `None` if it happened when its operation completed, or at an unknown time.
-    pub ns: Option<u64>,
-    /// The id of the operation that shows it.
-    pub operation: Option<u64>,
-    /// Whether that operation is a read that returned outdated data.
-    pub is_stale_read: bool,
-}
-
-impl From<&Anomaly> for Violation {
-    fn from(anomaly: &Anomaly) -> Self {
-        let operation = anomaly.operations.first().filter(|_| anomaly.operations.len() == 1);
-        Self { ns: anomaly.at_ns, operation: operation.copied(), is_stale_read: false }
     }
 }
 

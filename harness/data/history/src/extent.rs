@@ -5,6 +5,8 @@
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
+use crate::{Anomaly, Operation};
+
 /// The violations of one guarantee in one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Extent {
@@ -35,4 +37,64 @@ pub struct Mark {
     pub operation: Option<u64>,
     /// The number of violations.
     pub count: u64,
+}
+
+/// One violation of a guarantee.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Violation {
+    /// `None` if it happened when its operation completed, or at an unknown time.
+    pub ns: Option<u64>,
+    /// The id of the operation that shows it.
+    pub operation: Option<u64>,
+    /// Whether that operation is a read that returned outdated data.
+    pub is_stale_read: bool,
+}
+
+impl From<&Anomaly> for Violation {
+    fn from(anomaly: &Anomaly) -> Self {
+        let operation = anomaly.operations.first().filter(|_| anomaly.operations.len() == 1);
+        Self { ns: anomaly.at_ns, operation: operation.copied(), is_stale_read: false }
+    }
+}
+
+/// Everything that a checker found. Its judgement describes only the first few anomalies.
+#[derive(Clone, Debug, Default, Eq)]
+pub struct Census {
+    /// All its anomalies, including those that the judgement dropped.
+    pub anomalies: Vec<Violation>,
+    /// How many of the anomalies show too much of something, such as a duplicate.
+    pub excesses: u64,
+    /// Single violations, from a checker whose anomalies stand for several. An operation can occur more than once.
+    pub violations: Vec<Violation>,
+}
+
+impl Census {
+    /// Records that the operation with this id violates the guarantee.
+    pub fn note_operation(&mut self, id: u64) {
+        self.violations.push(Violation { ns: None, operation: Some(id), is_stale_read: false });
+    }
+
+    /// Records a read that returned outdated data.
+    pub fn note_stale_read(&mut self, read: &Operation) {
+        self.violations.push(Violation { ns: None, operation: Some(read.id), is_stale_read: true });
+    }
+
+    /// Records a violation by its time.
+    pub fn note_at(&mut self, ns: u64) {
+        self.violations.push(Violation { ns: Some(ns), operation: None, is_stale_read: false });
+    }
+
+    /// Adds what another checker found.
+    pub fn merge(&mut self, other: Self) {
+        self.anomalies.extend(other.anomalies);
+        self.excesses += other.excesses;
+        self.violations.extend(other.violations);
+    }
+}
+
+/// A judgement that was stored lacks its census, and is still the same judgement.
+impl PartialEq for Census {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
 }

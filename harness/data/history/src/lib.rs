@@ -6,6 +6,7 @@
 pub mod account;
 pub mod action;
 pub mod alert;
+mod anomaly;
 pub mod answer;
 pub mod call_graph;
 pub mod capacity;
@@ -69,6 +70,7 @@ pub mod value;
 pub mod verdict;
 pub mod waterfall;
 
+pub use anomaly::Anomaly;
 pub use catalogue::Catalogue;
 pub use conflict::{Conflict, Exhibit};
 pub use fact::{Fact, FactRecord};
@@ -86,7 +88,7 @@ pub use swarm::Swarm;
 pub use trace::{Trace, TraceEvent, TraceKind, TracedMessage};
 pub use truth::Truth;
 pub use value::Value;
-pub use verdict::{Anomaly, Distribution, Judgement, Share, Verdict};
+pub use verdict::{Distribution, Judgement, Share, Verdict};
 
 /// A node or client of a run: its position in the cluster, servers first, then clients.
 pub type NodeIndex = u16;

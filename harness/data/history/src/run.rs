@@ -10,6 +10,7 @@ use crate::MetricId;
 use crate::account::Account;
 use crate::action::outcome::ActionOutcome;
 use crate::alert::Alert;
+use crate::anomaly::Anomaly;
 use crate::call_graph::CallGraph;
 use crate::capacity::Usage;
 use crate::derived_timer::DerivedTimer;
@@ -27,7 +28,7 @@ use crate::served::Demand;
 use crate::service_map::ServiceMap;
 use crate::slo_terms::SloTerms;
 use crate::trace::Trace;
-use crate::verdict::{Anomaly, Judgement, Verdict};
+use crate::verdict::{Judgement, Verdict};
 
 /// The names of the clients that read the final state begin with this.
 pub const FINAL_READER: &str = "final-reader";

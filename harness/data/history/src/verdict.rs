@@ -6,9 +6,9 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
-use crate::Conflict;
-use crate::NodeIndex;
+use crate::extent::Census;
 use crate::gate::Unit;
+use crate::{Anomaly, Conflict};
 
 /// The verdict of a checker. Of several verdicts, the greatest one applies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -30,49 +30,6 @@ impl fmt::Display for Verdict {
             Self::Unknown => "unknown",
             Self::Invalid => "invalid",
         })
-    }
-}
-
-/// Operations that contradict a guarantee, and why.
-#[derive(Clone, Debug, Default, Eq, Serialize, Deserialize)]
-pub struct Anomaly {
-    /// The code of the guarantee: `LIN`, `DUP` …
-    pub code: SmolStr,
-    /// Why these operations contradict the guarantee, in one or two sentences.
-    pub explanation: String,
-    /// Ids of the operations that show it, in order of invocation.
-    pub operations: Vec<u64>,
-    /// The key of the anomaly, if it concerns only one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub key: Option<SmolStr>,
-    /// When clients could first observe it, in virtual nanoseconds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub at_ns: Option<u64>,
-    /// The nodes that violate the guarantee, for guarantees that clients cannot observe.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub nodes: Vec<NodeIndex>,
-    /// The smallest part of the history that shows the anomaly, if the checker finds one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub counterexample: Option<Counterexample>,
-    /// The events that cannot both be right. Users' checkers name none, and results do not store them.
-    #[serde(skip)]
-    pub conflict: Option<Box<Conflict>>,
-}
-
-impl Anomaly {
-    /// Whether another anomaly is about the same events, even if it describes them in other words.
-    pub fn has_subject_of(&self, other: &Self) -> bool {
-        (&self.code, self.at_ns, &self.key, &self.operations, &self.nodes)
-            == (&other.code, other.at_ns, &other.key, &other.operations, &other.nodes)
-    }
-}
-
-/// An anomaly that was stored lacks its conflict, and is still the same anomaly.
-impl PartialEq for Anomaly {
-    fn eq(&self, other: &Self) -> bool {
-        self.has_subject_of(other)
-            && self.explanation == other.explanation
-            && self.counterexample == other.counterexample
     }
 }
 
@@ -153,6 +110,9 @@ pub struct Judgement {
     /// Distributions of the examined values, for plots.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub distributions: Vec<Distribution>,
+    /// All violations that the checker found, including those that `anomalies` omits. Results store only their number.
+    #[serde(skip)]
+    pub census: Census,
 }
 
 /// A bound, and the value that was observed.

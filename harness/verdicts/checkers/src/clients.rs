@@ -37,7 +37,9 @@ pub fn rename<'a>(judgement: &mut Judgement, name: &dyn Fn(u32) -> Option<&'a st
         *text = named(text, name);
     }
     for anomaly in &mut judgement.anomalies {
-        anomaly.explanation = named(&anomaly.explanation, name);
+        for text in anomaly.proof.iter_mut().chain([&mut anomaly.explanation]) {
+            *text = named(text, name);
+        }
         let Some(found) = &mut anomaly.counterexample else { continue };
         let steps = found.operations.iter_mut().map(|step| &mut step.text);
         for text in steps.chain(found.cycle.iter_mut().map(|link| &mut link.text)) {

@@ -1,10 +1,9 @@
 //! Counts all violations of a guarantee. For a run that is shown, it also locates them, by running the checker again.
 
-pub(crate) mod census;
-
+use rustc_hash::FxHashSet;
+use wrack_guarantees::extent::end_ns;
 pub use wrack_guarantees::extent::{Violated, excesses, violations, with_fewer_marks};
-use wrack_guarantees::extent::{Violation, end_ns};
-use wrack_history::extent::{Extent, Mark};
+use wrack_history::extent::{Census, Extent, Mark, Violation};
 use wrack_history::{Judgement, Operation, Settings};
 
 use crate::consistency::linearizability::violations as of_linearizability;
@@ -15,9 +14,9 @@ use crate::{
 /// A second run of these checkers would find nothing new.
 const WITHOUT_CENSUS: [&str; 2] = ["RAFT", "SEQ"];
 
-/// Runs a checker, and adds the number of all [`violations`] to its judgement.
-pub fn counted(evidence: &Evidence<'_>, check: impl FnOnce() -> Judgement) -> Judgement {
-    let (mut judgement, census) = census::take(check);
+/// Replaces the census of a judgement with the number of all its [`violations`].
+pub fn counted(evidence: &Evidence<'_>, mut judgement: Judgement) -> Judgement {
+    let census = distinct(std::mem::take(&mut judgement.census));
     if judgement.anomalies.is_empty() {
         return judgement;
     }
@@ -51,8 +50,7 @@ pub fn count_each(violated: Violated<'_>, evidence: &Evidence<'_>, settings: &Se
 fn recount(violated: Violated<'_>, evidence: &Evidence<'_>, settings: &Settings) -> Option<Extent> {
     let code = violated.judgement.code.as_str();
     if code == "LIN" {
-        let ((), census) =
-            census::take(|| of_linearizability::note_all(evidence, violated.judgement));
+        let census = distinct(of_linearizability::census(evidence, violated.judgement));
         return Some(violated.locate(&census.violations));
     }
     let is_level = level_names().any(|(_, level)| level == code);
@@ -60,7 +58,8 @@ fn recount(violated: Violated<'_>, evidence: &Evidence<'_>, settings: &Settings)
         return None;
     }
     let guarantee = by_code(code)?;
-    let (again, census) = census::take(|| guarantee.judge(evidence, settings));
+    let mut again = guarantee.judge(evidence, settings);
+    let census = distinct(std::mem::take(&mut again.census));
     if !has_same_anomalies(&again, violated.judgement) {
         return None;
     }
@@ -73,6 +72,13 @@ fn recount(violated: Violated<'_>, evidence: &Evidence<'_>, settings: &Settings)
     }
     let extent = violated.locate(&census.anomalies);
     Some(Extent { is_complete, counts_anomalies: !is_complete, ..extent })
+}
+
+/// An operation counts once, however often a checker noted it.
+fn distinct(mut census: Census) -> Census {
+    let mut seen = FxHashSet::default();
+    census.violations.retain(|violation| violation.operation.is_none_or(|id| seen.insert(id)));
+    census
 }
 
 /// `None` if the checker cannot name the lost writes, as for a counter.

@@ -40,8 +40,7 @@ use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings, Verdict, 
 
 use crate::Evidence;
 use crate::consistency::timing::Clocks;
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::phrase::{call, is_read};
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::{Kind, Objects, Seen, Sight};
@@ -193,8 +192,10 @@ fn judge_known(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
     for (access, broken) in timeline.judged().zip(&order.broken) {
         tally.look(access.operation, broken.is_some());
         match broken {
-            Some(_) if is_ok_read(access.operation) => census::note_stale_read(access.operation),
-            Some(_) => census::note_operation(access.operation),
+            Some(_) if is_ok_read(access.operation) => {
+                judgement.census.note_stale_read(access.operation)
+            }
+            Some(_) => judgement.census.note_operation(access.operation.id),
             None => (),
         }
     }
@@ -308,12 +309,11 @@ fn older(operation: &Operation, knowledge: Knowledge<'_>, rule: Rule) -> Anomaly
     operations.extend(followed.into_iter().flatten());
     operations.sort_unstable();
     operations.dedup();
-    let explanation = format!(
-        "{}: {what}{why}{PROOF}{}, and {}",
-        kind(rule.code),
+    let explanation = Wording::new(kind(rule.code), format!("{what}{why}")).with_proof(format!(
+        "{}, and {}",
         told(knowledge.origin),
         told(operation)
-    );
+    ));
     Anomaly { operations, ..anomaly_of(operation, explanation) }
 }
 
@@ -322,7 +322,7 @@ fn unwritten(operation: &Operation, later: Option<&Operation>) -> Anomaly {
     let why = later.map_or("no earlier write of that value took effect".to_owned(), |write| {
         format!("{} did not begin until {}", call(write), duration::seconds(write.invoke.ns))
     });
-    let explanation = format!("Unwritten value: {}, but {why}", told(operation));
+    let explanation = Wording::new("Unwritten value", format!("{}, but {why}", told(operation)));
     Anomaly {
         operations: some_ids(later.into_iter().chain([operation])),
         ..anomaly_of(operation, explanation)
@@ -331,7 +331,7 @@ fn unwritten(operation: &Operation, later: Option<&Operation>) -> Anomaly {
 
 /// The anomaly of an operation that has no place among the changes of its key.
 fn unplaced(operation: &Operation, why: &str) -> Anomaly {
-    anomaly_of(operation, format!("Impossible read: {}, {why}", told(operation)))
+    anomaly_of(operation, Wording::new("Impossible read", format!("{}, {why}", told(operation))))
 }
 
 /// How a session made a version: `wrote`.

@@ -160,7 +160,7 @@ fn check_all(
         }
         let run = case.traced(seed, TraceLevel::Texts);
         let checked = run.anomalies().map(|anomaly| {
-            let place = |why| format!("{}\n  {}\n  {why}", run.replay, anomaly.explanation);
+            let place = |why| format!("{}\n  {anomaly}\n  {why}", run.replay);
             check(case, &run, anomaly).map(|()| anomaly.code.clone()).map_err(place)
         });
         Vec::from_iter(checked)
@@ -346,7 +346,7 @@ fn transactions_cut_off_at_the_time_of_an_anomaly_still_violate_the_level() {
                     open.complete = wrack_history::Moment::NEVER;
                 }
                 assert_eq!(judge(&cut).verdict, Verdict::Invalid, "{model} {seed}: {anomaly:?}");
-                if anomaly.explanation.contains("had overwritten it") {
+                if anomaly.to_string().contains("had overwritten it") {
                     let reader = history.operations.iter().find(|one| one.complete.ns == at_ns);
                     let conflict = anomaly.conflict.as_deref().unwrap();
                     assert_eq!(conflict.offending, reader.map(Exhibit::from));

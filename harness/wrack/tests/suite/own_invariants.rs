@@ -82,7 +82,7 @@ fn a_paused_worker_still_holds_its_job_and_a_crashed_one_does_not() {
     };
     let paused = with("pause");
     assert_eq!(paused.verdict, Verdict::Invalid);
-    let explanation = &paused.anomalies().next().unwrap().explanation;
+    let explanation = paused.anomalies().next().unwrap().to_string();
     assert!(explanation.starts_with("Two holders: other claimed job"), "{explanation}");
     assert!(with("crash").anomalies().all(|anomaly| anomaly.code != "ASSERT"));
 }

@@ -45,12 +45,7 @@ fn a_failed_run_of_several_seeds_tells_its_first_anomaly_its_report_and_its_comm
     let result = wrack_store::stored::read_result(&result).unwrap();
     let first_ns = result.anomalies().filter_map(|anomaly| anomaly.at_ns).min();
     let mut first = result.anomalies().filter(|anomaly| anomaly.at_ns == first_ns);
-    assert!(
-        first
-            .any(|one| line("  seed 4: INVALID: ")
-                .contains(wrack_checkers::explanation::headline(one))),
-        "{told}"
-    );
+    assert!(first.any(|one| line("  seed 4: INVALID: ").contains(&one.headline())), "{told}");
     let without_report = told.replace(&format!("  report  {}\n", report.display()), "");
     assert_eq!(go(&["--keep", "none"]), without_report);
 }

@@ -20,7 +20,7 @@ pub fn anomalies(run: &Run) -> Vec<String> {
     let first = groups.remove(0);
     let like_first = others(run, &first, "the same cause as the first", "like the first");
     let line = |group: &Vec<&Anomaly>| {
-        let finding = match group[0].explanation == first[0].explanation {
+        let finding = match group[0].to_string() == first[0].to_string() {
             true => format!("{}: as above", summary::violation(&group[0].code)),
             false => summary::finding(group[0]),
         };

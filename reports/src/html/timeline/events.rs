@@ -137,14 +137,14 @@ fn anomaly(context: &RunContext<'_>, anomaly: &Anomaly) -> Event {
     let ns = anomaly.at_ns.or(ends.max()).unwrap_or(u64::MAX).min(context.axis.end_ns);
     let first = summary::first_anomaly(context.run);
     let (class, words) = match first.is_some_and(|first| std::ptr::eq(first, anomaly)) {
-        true => ("first", "(explained above)"),
-        false => ("", anomaly.explanation.as_str()),
+        true => ("first", "(explained above)".to_owned()),
+        false => ("", anomaly.to_string()),
     };
     Event {
         class,
         label: text::shown(&anomaly.code),
         operations: operations.iter().map(|one| one.id).collect(),
-        ..Event::new(Kind::Anomaly, ns, words)
+        ..Event::new(Kind::Anomaly, ns, &words)
     }
 }
 

@@ -12,9 +12,12 @@ pub(super) fn name_endpoints(judgement: &mut Judgement, viewed: &History, record
     for anomaly in &mut judgement.anomalies {
         let names = names(anomaly, viewed, recorded);
         let rename = |text: &str| {
-            names.iter().fold(text.to_owned(), |text, (from, to)| text.replace(from, to))
+            let renamed =
+                names.iter().fold(format!(" {text}"), |text, (from, to)| text.replace(from, to));
+            renamed[1..].to_owned()
         };
         anomaly.explanation = rename(&anomaly.explanation);
+        anomaly.proof = anomaly.proof.as_deref().map(rename);
         for step in anomaly.counterexample.iter_mut().flat_map(|proof| &mut proof.operations) {
             step.text = rename(&step.text).into();
         }
@@ -26,12 +29,14 @@ fn names(anomaly: &Anomaly, viewed: &History, recorded: &History) -> Vec<(String
     let is_renamed = |change: &&Operation| {
         !change.argument.is_nil() && anomaly.key.as_ref().is_none_or(|key| *key == change.key)
     };
+    let text = anomaly.to_string();
     let mut names = BTreeMap::<String, BTreeSet<String>>::new();
     for change in viewed.operations.iter().filter(is_renamed) {
         let call = format!(" {}", phrase::call(change));
-        if let Some(request) = recorded.operation(change.id).filter(|_| {
-            anomaly.operations.contains(&change.id) || anomaly.explanation.contains(&call)
-        }) {
+        if let Some(request) = recorded
+            .operation(change.id)
+            .filter(|_| anomaly.operations.contains(&change.id) || text.contains(&call))
+        {
             names.entry(call).or_default().insert(format!(" {}", phrase::call(request)));
         }
     }

@@ -8,7 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::Part;
-use wrack_checkers::{ANOMALIES_MAX, Evidence, ORPHANS, VIOLATIONS, explanation, phrase};
+use wrack_checkers::explanation::Wording;
+use wrack_checkers::{ANOMALIES_MAX, Evidence, ORPHANS, VIOLATIONS, phrase};
 use wrack_history::duration::seconds;
 use wrack_history::fact::{Reported, is_exclusive};
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement};
@@ -41,25 +42,17 @@ pub(super) fn judge(
             if judgement.anomalies.len() == ANOMALIES_MAX {
                 continue;
             }
-            let mut explanation = format!(
-                "Orphaned effect: {} changed `{}`, but `{}` does not have its write",
+            let statement = format!(
+                "{} changed `{}`, but `{}` does not have its write",
                 phrase::request(request),
                 part.name,
                 store.name
             );
-            explanation::extend_proof(
-                &mut explanation,
-                &format!("the effect took place at {}", seconds(effect.ns)),
-            );
+            let explanation = Wording::new("Orphaned effect", statement)
+                .with_proof(format!("the effect took place at {}", seconds(effect.ns)));
             let key = Some(request.key.clone());
             let operations = vec![request.id];
-            let anomaly = Anomaly {
-                explanation,
-                operations,
-                key,
-                at_ns: Some(effect.ns),
-                ..Anomaly::default()
-            };
+            let anomaly = Anomaly { operations, key, at_ns: Some(effect.ns), ..explanation.into() };
             let part = Some(store.name.clone());
             let conflict = Conflict { part, ..Conflict::between(effect, request) };
             judgement.contradict_with(anomaly, conflict);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::{Architecture, Part};
 use wrack_checkers::profile::End;
-use wrack_checkers::{ANOMALIES_MAX, Evidence, explanation, extent};
+use wrack_checkers::{ANOMALIES_MAX, Evidence, extent};
 use wrack_history::account::{Entry, Subject};
 use wrack_history::{Exhibit, Judgement, ScenarioKind, Verdict};
 use wrack_scenario::Scenario;
@@ -114,7 +114,7 @@ pub(super) fn judge_view(
     let mut judgement = if view.code == "ORPH" {
         orphans::judge(view, observed, evidence)
     } else {
-        extent::counted(evidence, || guarantee.judge(evidence, &view.settings))
+        extent::counted(evidence, guarantee.judge(evidence, &view.settings))
     };
     if let Some(lack) = too_little(scenario, view, evidence) {
         // The checker's own reason would only be a consequence.
@@ -163,7 +163,7 @@ pub(super) fn judge_part(
         let conflict = anomaly.conflict.get_or_insert_default();
         // The explanation of an orphan names both of its parts.
         if anomaly.code != "ORPH" {
-            explanation::extend_headline(&mut anomaly.explanation, &format!(", at {place}"));
+            anomaly.explanation += &format!(", at {place}");
         }
         conflict.part.get_or_insert_with(|| part.name.clone());
         anomaly.nodes.iter_mut().for_each(|node| *node += part.nodes.start);

@@ -99,7 +99,7 @@ pub(crate) fn judge(
     settings: &Settings,
 ) -> (Judgement, Option<DerivedTimer>) {
     let checker = |evidence: &Evidence<'_>, settings: &Settings| {
-        wrack_checkers::extent::counted(evidence, || checker(evidence, settings))
+        wrack_checkers::extent::counted(evidence, checker(evidence, settings))
     };
     let judgement = checker(evidence, settings);
     let code = judgement.code.as_str();

@@ -123,7 +123,7 @@ fn family(kind: &str) -> &str {
 
 fn text(run: &Run, anomaly: &Anomaly) -> String {
     let cause = cause::of(run, anomaly).map(|cause| format!("; cause: {}", cause.account.summary));
-    wrack_checkers::explanation::headline(anomaly).to_owned() + &cause.unwrap_or_default()
+    anomaly.headline() + &cause.unwrap_or_default()
 }
 
 /// The line of an assertion in the program, or else that at which the fault hit.

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use wrack_checkers::explanation::{headline, is_excess};
+use wrack_checkers::explanation::is_excess;
 use wrack_checkers::extent;
 use wrack_history::account::{Entry, Subject};
 use wrack_history::action::outcome::ActionStatus;
@@ -202,7 +202,7 @@ impl Unexpected {
             let suffix = if too_many { Breach::TOO_MANY } else { "" };
             Some(Self {
                 name: format!("{code}{suffix}"),
-                text: headline(anomaly).to_owned(),
+                text: anomaly.headline(),
                 at_ns: anomaly.at_ns,
                 violations: Some(judgements.map(|one| violations(one, too_many)).sum()),
             })

@@ -198,7 +198,7 @@ fn a_panic_or_an_error_is_an_anomaly_of_that_host_and_the_others_continue() {
             assert_eq!(node, 2, "{variant}");
         }
         let told = run.anomalies().next().expect("it is invalid");
-        assert!(told.explanation.contains(words), "{variant}: {}", told.explanation);
+        assert!(told.to_string().contains(words), "{variant}: {told}");
         let later = run.history.operations.iter().filter(|operation| {
             operation.invoke.ns > 2_000 * MS && operation.outcome == Outcome::Ok
         });

@@ -161,7 +161,7 @@ fn only_a_panic_that_nobody_handles_is_an_anomaly() {
     }
     for variant in ["detached_panic", "resumed_panic"] {
         let run = Scenario::new(variant, short).run::<Tested>();
-        let explanation = &run.anomalies().next().expect(variant).explanation;
+        let explanation = run.anomalies().next().expect(variant).to_string();
         assert!(
             explanation.contains("store panicked") && explanation.contains("a plug-in failed"),
             "{explanation}"

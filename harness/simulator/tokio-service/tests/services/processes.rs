@@ -93,7 +93,7 @@ fn a_host_that_keeps_exiting_after_the_faults_is_an_anomaly() {
     let run = Scenario::new("cannot_recover", FAILING_SYNCS).run::<Tested>();
     assert!(violates(&run, "ASSERT"));
     let words = "kept exiting after the faults had ended: the journal is locked";
-    assert!(run.anomalies().any(|anomaly| anomaly.explanation.contains(words)));
+    assert!(run.anomalies().any(|anomaly| anomaly.to_string().contains(words)));
 }
 
 #[test]

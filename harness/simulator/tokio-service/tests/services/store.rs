@@ -149,7 +149,7 @@ impl Scenario {
 
 #[track_caller]
 pub fn assert_valid(run: &Run) {
-    let anomalies = Vec::from_iter(run.anomalies().map(|anomaly| &anomaly.explanation));
+    let anomalies = Vec::from_iter(run.anomalies().map(ToString::to_string));
     let reasons =
         Vec::from_iter(run.judgements.iter().filter_map(|judgement| judgement.reason.as_ref()));
     assert_eq!(

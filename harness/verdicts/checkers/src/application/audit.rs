@@ -18,6 +18,7 @@ use wrack_history::duration::{self, seconds};
 use wrack_history::fact::Reported;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, Settings};
 
+use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::anomaly::fact_at;
 use crate::support::effects::by_operation;
@@ -129,12 +130,12 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 Conflict::between(&first.record, operation),
             ),
         };
+        let explanation = Wording::new(kind, format!("{} {wrong}", request(operation)));
         let anomaly = Anomaly {
-            explanation: format!("{kind}: {} {wrong}", request(operation)),
             operations: vec![operation.id],
             key: Some(operation.key.clone()),
             at_ns: Some(at_ns),
-            ..Anomaly::default()
+            ..explanation.into()
         };
         judgement.keep_first(anomaly, conflict);
     }

@@ -25,6 +25,7 @@ use std::collections::BTreeSet;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
 use wrack_history::{Conflict, Judgement, Settings, Value};
 
+use crate::explanation::Wording;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Tally};
 use crate::support::words::{done_at, list, within};
@@ -96,7 +97,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             wrong += 1;
             let (process, at) = (read.process, done_at(read));
             let explanation =
-                format!("{kind}: process {process} read {why}{} at {at}", within(read));
+                Wording::new(kind, format!("process {process} read {why}{} at {at}", within(read)));
             judgement.keep_first(anomaly_of(read, explanation), Conflict::alone(read));
         }
         totals.extend(expected.total);
@@ -194,7 +195,7 @@ mod tests {
             (one, "[[a,5],[n,4],[x,0]]", "\"n\" and \"x\" instead of \"a\" and \"n\" at 0.011 s"),
         ] {
             let judgement = GUARANTEE.on("bank", &history(early, late)).judge();
-            assert!(judgement.anomalies[0].explanation.ends_with(why), "{judgement:?}");
+            assert!(judgement.anomalies[0].to_string().ends_with(why), "{judgement:?}");
             GUARANTEE.on("bank", &history(early, late)).settings(any()).accepts();
         }
         GUARANTEE

@@ -21,7 +21,7 @@ use wrack_history::gate::Unit;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr};
 
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::tally::KeepFirst;
 use crate::{Evidence, Guarantee, Judge};
 
@@ -161,21 +161,26 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
 fn anomaly(orphan: Orphan, Resource { owner, by, .. }: &Resource, due_ns: u64) -> Anomaly {
     let Orphan { resource, from_ns, beside, .. } = orphan;
     let (from, due) = (seconds(from_ns), seconds(due_ns));
+    let explanation = match beside {
+        Some(older) => Wording::new(
+            "Duplicate resource",
+            format!("{resource} was created for {owner}, which already had {older}"),
+        )
+        .with_proof(format!("it was created at {from}, and both still existed at {due}")),
+        None => Wording::new(
+            "Orphaned resource",
+            format!(
+                "{resource} still existed at {due}, although its owner {owner} had been \
+                     deleted"
+            ),
+        )
+        .with_proof(format!("it had had no owner since {from}")),
+    };
     Anomaly {
-        explanation: match beside {
-            Some(older) => format!(
-                "Duplicate resource: {resource} was created for {owner}, which already had \
-                 {older}{PROOF}it was created at {from}, and both still existed at {due}"
-            ),
-            None => format!(
-                "Orphaned resource: {resource} still existed at {due}, although its owner {owner} \
-                 had been deleted{PROOF}it had had no owner since {from}"
-            ),
-        },
         key: Some(owner.clone()),
         at_ns: Some(due_ns),
         nodes: vec![*by],
-        ..Anomaly::default()
+        ..explanation.into()
     }
 }
 

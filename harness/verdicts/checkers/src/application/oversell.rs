@@ -23,7 +23,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo, ParameterKind};
 use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Conflict, Exhibit, Judgement, Operation, Settings, Value};
 
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::anomaly::anomaly_of;
 use crate::support::effects::by_operation;
@@ -82,13 +82,16 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             let before = sold;
             sold += pieces(order);
             if sold > stock {
-                census::note_operation(order);
+                judgement.census.note_operation(order.id);
             }
             if before <= stock && sold > stock {
                 let (what, at) = (request(order), seconds(ns));
-                let why = format!(
-                    "Oversold: {what} was confirmed at {at}, when {before} of the {stock} in \
-                     stock had already been sold"
+                let why = Wording::new(
+                    "Oversold",
+                    format!(
+                        "{what} was confirmed at {at}, when {before} of the {stock} in stock \
+                         had already been sold"
+                    ),
                 );
                 let last_sale = previous.map(|(ns, order)| confirmation(ns, order));
                 let conflict = Conflict::new(confirmation(ns, order), last_sale);

@@ -17,7 +17,7 @@ use wrack_history::gate::Unit;
 use wrack_history::value::short;
 use wrack_history::{Anomaly, Conflict, History, Judgement, Operation, Outcome, Settings, Value};
 
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::place;
 use crate::support::anomaly::anomaly_of;
 use crate::support::shapes::doubt_misfits;
@@ -127,14 +127,19 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
 }
 
 fn anomaly(Attempt { access, revocation }: &Attempt<'_>, after: &str) -> Anomaly {
-    let explanation = format!(
-        "Access after revocation: user {} was granted access{} {after} after it had been \
-         revoked{PROOF}access was granted at {}, and the revocation was acknowledged at {}",
-        short(&access.argument),
-        place("to", &access.key),
+    let explanation = Wording::new(
+        "Access after revocation",
+        format!(
+            "user {} was granted access{} {after} after it had been revoked",
+            short(&access.argument),
+            place("to", &access.key)
+        ),
+    )
+    .with_proof(format!(
+        "access was granted at {}, and the revocation was acknowledged at {}",
         done_at(access),
-        done_at(revocation),
-    );
+        done_at(revocation)
+    ));
     Anomaly { operations: vec![revocation.id, access.id], ..anomaly_of(access, explanation) }
 }
 

@@ -25,7 +25,7 @@ use wrack_history::{
 };
 
 use crate::commit::promised::{Transaction, transactions};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::anomaly::fact_at;
 use crate::support::tally::KeepFirst;
@@ -99,12 +99,11 @@ fn torn(
         .iter()
         .find_map(|(node, part)| Some((*node, part.settled?, part.contradicted?)));
     if let Some((node, (first_ns, committed), ns)) = both {
-        let explanation = format!(
-            "Conflicting outcomes: {} both committed and aborted its part of {what}{PROOF}it \
-             changed the outcome at {}",
-            name(node),
-            seconds(ns)
-        );
+        let explanation = Wording::new(
+            "Conflicting outcomes",
+            format!("{} both committed and aborted its part of {what}", name(node)),
+        )
+        .with_proof(format!("it changed the outcome at {}", seconds(ns)));
         let conflict = Conflict {
             offending: settled(node, ns, !committed),
             contradicted: settled(node, first_ns, committed),
@@ -119,12 +118,15 @@ fn torn(
             (None, Some(ns)) => Some((*node, ns, "forgot the part that it had prepared")),
             _ => None,
         })?;
-    let explanation = format!(
-        "Partial commit: {} committed its part of {what} at {}, but {} {why} at {}",
-        name(done),
-        seconds(done_ns),
-        name(other),
-        seconds(ns),
+    let explanation = Wording::new(
+        "Partial commit",
+        format!(
+            "{} committed its part of {what} at {}, but {} {why} at {}",
+            name(done),
+            seconds(done_ns),
+            name(other),
+            seconds(ns)
+        ),
     );
     let commit = settled(done, done_ns, true);
     let restart = || {
@@ -170,16 +172,19 @@ fn missing(operation: &Operation, transactions: &[&Transaction]) -> Option<(Anom
     if !operation.is_ok() || refused || open {
         return None;
     }
-    let explanation = format!(
-        "Lost transaction: {} was acknowledged at {}, but every node aborted or forgot its part",
-        request(operation),
-        done_at(operation),
+    let explanation = Wording::new(
+        "Lost transaction",
+        format!(
+            "{} was acknowledged at {}, but every node aborted or forgot its part",
+            request(operation),
+            done_at(operation)
+        ),
     );
     Some((anomaly(operation, operation.complete.ns, explanation), Conflict::unmet(operation)))
 }
 
-fn anomaly(operation: &Operation, ns: u64, explanation: String) -> Anomaly {
-    Anomaly { explanation, operations: vec![operation.id], at_ns: Some(ns), ..Anomaly::default() }
+fn anomaly(operation: &Operation, ns: u64, explanation: Wording) -> Anomaly {
+    Anomaly { operations: vec![operation.id], at_ns: Some(ns), ..explanation.into() }
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ use wrack_history::{
 };
 
 use crate::commit::promised::{Part, transactions};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{self};
@@ -112,18 +112,16 @@ fn anomaly(
         None => format!("transaction {number}"),
     };
     let settled = if until == evidence.phases.end_ns { "the run ended at " } else { "" };
-    Anomaly {
-        explanation: format!(
-            "Blocked transaction: {participant} prepared {what} at {} and was left in doubt until \
-             {settled}{}{PROOF}the faults had ended at {}",
+    let explanation = Wording::new(
+        "Blocked transaction",
+        format!(
+            "{participant} prepared {what} at {} and was left in doubt until {settled}{}",
             duration::seconds(from),
-            duration::seconds(until),
-            duration::seconds(evidence.phases.heal_ns),
+            duration::seconds(until)
         ),
-        operations: vec![operation],
-        at_ns: Some(until),
-        ..Anomaly::default()
-    }
+    )
+    .with_proof(format!("the faults had ended at {}", duration::seconds(evidence.phases.heal_ns)));
+    Anomaly { operations: vec![operation], at_ns: Some(until), ..explanation.into() }
 }
 
 #[cfg(test)]

@@ -26,6 +26,7 @@ use wrack_history::{
 };
 
 use crate::application::conservation::books::Books;
+use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::KeepFirst;
@@ -161,7 +162,10 @@ fn steps<'a>(evidence: &Evidence<'a>) -> BTreeMap<u64, Steps<'a>> {
 fn anomaly(operation: &Operation, steps: &Steps<'_>, why: &str) -> Anomaly {
     let amounts = steps.amounts.iter().map(|(book, amount)| format!("{amount} in the {book}"));
     let amounts = list(&amounts.collect::<Vec<_>>());
-    let explanation = format!("Inconsistent saga: {} {why}, leaving {amounts}", request(operation));
+    let explanation = Wording::new(
+        "Inconsistent saga",
+        format!("{} {why}, leaving {amounts}", request(operation)),
+    );
     Anomaly {
         at_ns: Some(steps.longest.1).filter(|ns| *ns > 0),
         ..anomaly_of(operation, explanation)

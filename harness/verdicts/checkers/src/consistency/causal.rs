@@ -40,7 +40,7 @@ mod patterns;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Conflict, Judgement, Settings};
 
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::call;
 use crate::support::anomaly::{anomaly_among, conflict_among, named_key};
 use crate::support::tally::{KeepFirst, Tally};
@@ -117,24 +117,28 @@ pub(crate) fn anomaly(unique: &Unique<'_>, pattern: &Pattern) -> (Anomaly, Confl
     let told: Vec<String> = operations.iter().copied().map(told).collect();
     let mut conflict = conflict_among(&operations);
     let headline = match (pattern.name, operations.as_slice()) {
-        ("ThinAirRead", [read]) => {
-            format!("Unwritten value: {}, but no client wrote that value", sentence(read))
-        }
+        ("ThinAirRead", [read]) => Wording::new(
+            "Unwritten value",
+            format!("{}, but no client wrote that value", sentence(read)),
+        ),
         ("WriteCOInitRead" | "WriteHBInitRead" | "WriteCORead", [.., write, read]) => {
             conflict = Conflict::between(*read, *write);
-            format!(
-                "Causality violation: {} and missed {}, which causally preceded it",
-                sentence(read),
-                call(write)
+            Wording::new(
+                "Causality violation",
+                format!(
+                    "{} and missed {}, which causally preceded it",
+                    sentence(read),
+                    call(write)
+                ),
             )
         }
         _ => {
             let nouns: Vec<String> = operations.iter().copied().map(keyed).collect();
-            format!("Ordering cycle: no single order fits {}", brief_list(&nouns))
+            Wording::new("Ordering cycle", format!("no single order fits {}", brief_list(&nouns)))
         }
     };
     let explanation =
-        format!("{headline}{PROOF}{}: {}: {}", pattern.name, pattern.meaning(), list(&told));
+        headline.with_proof(format!("{}: {}: {}", pattern.name, pattern.meaning(), list(&told)));
     let key = operations.first().and_then(|first| named_key(&first.key));
     (Anomaly { key, ..anomaly_among(&operations, explanation) }, conflict)
 }

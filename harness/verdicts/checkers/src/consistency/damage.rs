@@ -8,7 +8,7 @@ use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Conflict, History, Judgement, Operation, Outcome, Value};
 
 use crate::consistency::phantom::GUARANTEE;
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::anomaly::anomaly_of;
 use crate::support::register::is_refused;
 use crate::support::tally::KeepFirst;
@@ -79,11 +79,14 @@ fn anomaly(read: &Operation, data: &str, change: Option<&Operation>) -> Anomaly 
             true => format!("acknowledged at {}", done_at(change)),
             false => format!("invoked at {} with unknown outcome", seconds(change.invoke.ns)),
         };
-        format!("{PROOF}the last change was {}, {end}", noun(change))
+        format!("the last change was {}, {end}", noun(change))
     });
     let (process, key, at) = (read.process, of(read), done_at(read));
-    let explanation =
-        format!("Corrupt read: process {process} read damaged data{key} at {at}: {data}{last}");
+    let explanation = Wording::new(
+        "Corrupt read",
+        format!("process {process} read damaged data{key} at {at}: {data}"),
+    )
+    .with_proof(last);
     let operations = change.into_iter().chain([read]).map(|operation| operation.id).collect();
     Anomaly { operations, ..anomaly_of(read, explanation) }
 }
@@ -100,7 +103,7 @@ mod tests {
         read.details.get_or_insert_default().error = Some(error.into());
         judge_damage(&history, &mut judgements);
         let anomalies = judgements.iter().flat_map(|judgement| &judgement.anomalies);
-        assert_eq!(Vec::from_iter(anomalies.map(|one| &one.explanation)), expected);
+        assert_eq!(Vec::from_iter(anomalies.map(ToString::to_string)), expected);
     }
 
     #[test]

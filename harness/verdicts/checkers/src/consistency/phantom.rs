@@ -16,6 +16,7 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, Value, duration};
 
+use crate::explanation::Wording;
 use crate::phrase::call;
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::Kind;
@@ -153,8 +154,10 @@ impl<'a> Sources<'a> {
             false => format!("{value}{}", within(read)),
         };
         let (process, at) = (read.process, done_at(read));
-        let explanation =
-            format!("Unwritten value: process {process} read {found} at {at}, but {why}");
+        let explanation = Wording::new(
+            "Unwritten value",
+            format!("process {process} read {found} at {at}, but {why}"),
+        );
         Anomaly { operations, ..anomaly_of(read, explanation) }
     }
 }

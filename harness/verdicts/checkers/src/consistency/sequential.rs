@@ -33,7 +33,7 @@ use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, 
 use crate::consistency::causal::graph::{Graph, Unit};
 use crate::consistency::causal::{self, Pattern};
 use crate::consistency::linearizability;
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::anomaly::{anomaly_among, conflict_among};
 use crate::support::unique::Unique;
 use crate::support::words::{count, list, sentence};
@@ -151,14 +151,16 @@ fn contradict(judgement: &mut Judgement, evidence: &Evidence<'_>, stuck: &Stuck)
     let next: Vec<&Operation> =
         stuck.next.iter().map(|place| &operations[*place as usize]).collect();
     let told: Vec<String> = next.iter().map(|operation| sentence(operation)).collect();
-    let explanation = format!(
-        "Not sequentially consistent: no single order of the operations explains what every \
-         client saw{PROOF}the longest valid order contains {} of {}, and none of these can follow \
-         it: {}",
+    let explanation = Wording::new(
+        "Not sequentially consistent",
+        "no single order of the operations explains what every client saw",
+    )
+    .with_proof(format!(
+        "the longest valid order contains {} of {}, and none of these can follow it: {}",
         count(stuck.done, "operation"),
         stuck.all,
         list(&told)
-    );
+    ));
     judgement.contradict_with(anomaly_among(&next, explanation), conflict_among(&next));
 }
 
@@ -175,10 +177,10 @@ mod tests {
         let judgement = GUARANTEE.on("counter", "p1 read k - 1..2 0\n p2 read k - 3..4 5").judge();
         assert_eq!(judgement.verdict, Verdict::Invalid);
         let never_written = "never written";
-        let why = &judgement.anomalies[0].explanation;
+        let why = judgement.anomalies[0].to_string();
         assert!(!why.contains(never_written), "{why}");
         let register = GUARANTEE.on("register", "p2 read k - 3..4 5").judge();
-        let why = &register.anomalies[0].explanation;
+        let why = register.anomalies[0].to_string();
         assert!(why.contains(never_written), "{why}");
     }
 

@@ -15,8 +15,6 @@ use wrack_history::duration::{self, SECOND};
 use wrack_history::{History, Judgement, Operation, Setting, Settings};
 
 use crate::consistency::{linearizability, staleness};
-use crate::explanation::extend_headline;
-use crate::extent::census;
 use crate::{Evidence, Guarantee, Judge, StalenessSeries};
 
 pub const GUARANTEE: Guarantee = Guarantee {
@@ -67,8 +65,9 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 format!("{} for {function}", duration::beside(one.observed, one.bound))
             }));
         tier.reason.into_iter().for_each(|reason| judgement.doubt(format!("{function}: {reason}")));
+        judgement.census.merge(tier.census);
         for mut anomaly in tier.anomalies {
-            extend_headline(&mut anomaly.explanation, &format!(", using {function}"));
+            anomaly.explanation += &format!(", using {function}");
             judgement.contradict(anomaly);
         }
         for mut distribution in tier.distributions {
@@ -114,10 +113,9 @@ fn judge_tier(evidence: &Evidence<'_>, function: &str, bound_ns: Option<u64>) ->
         Some(ns) => staleness::GUARANTEE
             .judge(&evidence, &Settings::default().with("bound", Setting::Duration(ns))),
         None => {
-            let judgement = linearizability::GUARANTEE.judge(&evidence, &Settings::default());
-            if census::is_open() {
-                linearizability::violations::note_all(&evidence, &judgement);
-            }
+            let mut judgement = linearizability::GUARANTEE.judge(&evidence, &Settings::default());
+            let census = linearizability::violations::census(&evidence, &judgement);
+            judgement.census.merge(census);
             judgement
         }
     }

@@ -34,7 +34,7 @@ use std::collections::BTreeSet;
 
 use wrack_history::{Anomaly, History, Judgement, Operation, Settings, Verdict, duration};
 
-use crate::explanation::{PROOF, extend_headline, extend_proof};
+use crate::explanation::Wording;
 use crate::isolation::is_level;
 use crate::support::anomaly::{anomaly_among, conflict_among};
 use crate::support::changes::Kind;
@@ -253,7 +253,7 @@ impl Rough<'_, '_> {
         extend_proofs(judgement, &clause);
         for anomaly in &mut judgement.anomalies {
             if judgement.bound.is_some() {
-                extend_headline(&mut anomaly.explanation, ", after allowing for clock error");
+                anomaly.explanation += ", after allowing for clock error";
             }
             anomaly.at_ns = self.recorded_time(anomaly, client).or(anomaly.at_ns);
         }
@@ -332,11 +332,12 @@ impl Rough<'_, '_> {
         let told: Vec<String> = operations.iter().map(|operation| told(operation)).collect();
         judgement.keys.clear();
         judgement.algorithm = Some("search in the order of clients".to_owned());
-        let explanation = format!(
-            "Impossible order: no order of the operations fits both their timestamps and each \
-             client's own order{PROOF}it fails where {}",
-            list(&told)
-        );
+        let explanation = Wording::new(
+            "Impossible order",
+            "no order of the operations fits both their timestamps and each client's own \
+                 order",
+        )
+        .with_proof(format!("it fails where {}", list(&told)));
         judgement
             .contradict_with(anomaly_among(&operations, explanation), conflict_among(&operations));
     }
@@ -351,8 +352,8 @@ impl Rough<'_, '_> {
             Some(Answer::Unknown(reason)) => format!(" ({reason})"),
             _ => String::new(),
         };
-        let first = exact.anomalies.first().map(crate::explanation::headline);
-        let first = first.or(exact.reason.as_deref()).unwrap_or_default();
+        let first = exact.anomalies.first().map(Anomaly::headline);
+        let first = first.or_else(|| exact.reason.clone()).unwrap_or_default();
         format!(
             "{open} the order between clients uncertain, and Wrack found no order that satisfies \
              the guarantee{search}; with the recorded times: {first}"
@@ -362,7 +363,7 @@ impl Rough<'_, '_> {
 
 fn extend_proofs(judgement: &mut Judgement, clause: &str) {
     for anomaly in &mut judgement.anomalies {
-        extend_proof(&mut anomaly.explanation, clause);
+        anomaly.extend_proof(clause);
     }
 }
 

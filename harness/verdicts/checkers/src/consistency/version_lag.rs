@@ -16,8 +16,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings};
 
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
 use crate::support::versions::{Version, Versioned, versions};
@@ -62,7 +61,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         for (missed, read, _) in &missed {
             tally.look(read, *missed >= bound as usize);
             if *missed >= bound as usize {
-                census::note_stale_read(read);
+                judgement.census.note_stale_read(read);
             }
             sizes.record(read, *missed as u64);
         }
@@ -143,13 +142,11 @@ fn anomaly(key: &Versioned<'_>, read: &Operation, version: Version) -> (Anomaly,
     let nouns: Vec<String> = newer.iter().map(|write| noun(write)).collect();
     let mut operations: Vec<u64> = newer.iter().take(20).map(|write| write.id).collect();
     operations.push(read.id);
-    let explanation = format!(
-        "Stale read: {} after {} had completed{PROOF}the read ended at {} and missed {}",
-        sentence(read),
-        count(newer.len(), "newer write"),
-        done_at(read),
-        list(&nouns),
-    );
+    let explanation = Wording::new(
+        "Stale read",
+        format!("{} after {} had completed", sentence(read), count(newer.len(), "newer write")),
+    )
+    .with_proof(format!("the read ended at {} and missed {}", done_at(read), list(&nouns)));
     (Anomaly { operations, ..anomaly_of(read, explanation) }, Conflict::between(read, newer[0]))
 }
 

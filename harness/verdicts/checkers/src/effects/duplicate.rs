@@ -18,7 +18,7 @@ use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings};
 
 use super::reporters;
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::anomaly::anomaly_of;
 use crate::support::effects::{Effect, by_operation};
@@ -94,16 +94,19 @@ fn anomaly(operation: &Operation, effects: &[&Effect]) -> Anomaly {
     let applied: Vec<String> = effects.iter().map(when).collect();
     let what = request(operation);
     let headline = match operation.outcome {
-        Outcome::Fail => {
-            format!("Unexpected effect: {what} was reported as failed but was applied anyway")
-        }
+        Outcome::Fail => Wording::new(
+            "Unexpected effect",
+            format!("{what} was reported as failed but was applied anyway"),
+        ),
         _ if !may_change(operation) => {
-            format!("Unexpected effect: {what} was refused but was applied anyway")
+            Wording::new("Unexpected effect", format!("{what} was refused but was applied anyway"))
         }
-        _ => format!("Duplicate effect: {what} was applied {}", times(effects.len())),
+        _ => {
+            Wording::new("Duplicate effect", format!("{what} was applied {}", times(effects.len())))
+        }
     };
     let explanation =
-        format!("{headline}{PROOF}{} took effect {}", noun(operation), list(&applied));
+        headline.with_proof(format!("{} took effect {}", noun(operation), list(&applied)));
     let at_ns = effects.iter().map(|effect| effect.ns).max();
     Anomaly { at_ns, ..anomaly_of(operation, explanation) }
 }

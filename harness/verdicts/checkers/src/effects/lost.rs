@@ -47,8 +47,7 @@ use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, SmolStr, Value};
 
 use crate::effects::lost_update::Sum;
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::phrase::{call, place, request};
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::Kind;
@@ -110,7 +109,6 @@ struct KeyLosses {
 impl<'a> Losses<'a> {
     fn add(&mut self, writes: &[&'a Operation]) {
         for write in writes {
-            census::note_operation(write);
             let KeyLosses { ok, unanswered, .. } = self.0.entry(&write.key).or_default();
             if write.is_ok() { ok } else { unanswered }.insert(write.id);
         }
@@ -126,6 +124,9 @@ impl<'a> Losses<'a> {
     }
 
     fn tell(&self, judgement: &mut Judgement) {
+        for id in self.0.values().flat_map(|key| key.ok.iter().chain(&key.unanswered)) {
+            judgement.census.note_operation(*id);
+        }
         let ok: usize = self.0.values().map(|key| key.ok.len().max(key.unnamed)).sum();
         let unanswered: usize = self.0.values().map(|key| key.unanswered.len()).sum();
         if ok > 0 {
@@ -385,12 +386,13 @@ impl Lost<'_> {
         let operations = writes.iter().take(20).chain([read]).chain(instead);
         let mut operations: Vec<u64> = operations.map(|operation| operation.id).collect();
         operations.sort_unstable();
-        let mut explanation = format!(
-            "Lost write: {what} acknowledged, but the final read {why}{PROOF}the last \
-             acknowledgement was at {last}, and the final read at {at}"
-        );
+        let mut explanation =
+            Wording::new("Lost write", format!("{what} acknowledged, but the final read {why}"))
+                .with_proof(format!(
+                    "the last acknowledgement was at {last}, and the final read at {at}"
+                ));
         if let Some(instead) = instead.filter(|_| !causally) {
-            explanation +=
+            explanation.proof +=
                 &format!("; {} had completed earlier, at {}", call(instead), done_at(instead));
         }
         Anomaly { operations, ..anomaly_of(read, explanation) }

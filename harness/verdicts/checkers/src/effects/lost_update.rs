@@ -22,10 +22,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_guarantees::sequential::counter::is_increment;
 use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::extent::Census;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, SmolStr, Value};
 
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::phrase::binding;
 use crate::support::anomaly::{anomaly_of, named_key};
 use crate::support::effects::by_operation;
@@ -63,7 +63,9 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         let updates = operations.iter().filter(|operation| is_ok_update(operation)).count();
         judgement.examine("updates", updates as u64);
         judgement.examine("keys", 1);
-        if let Some((anomaly, conflict)) = same_base(operations, evidence.initial) {
+        if let Some((anomaly, conflict)) =
+            same_base(operations, evidence.initial, &mut judgement.census)
+        {
             judgement.keep_first(anomaly, conflict);
         }
         for read in final_reads.get(key).into_iter().flatten() {
@@ -97,7 +99,11 @@ fn delta(operation: &Operation) -> Option<i64> {
 }
 
 /// Two ok updates of one key that started from one version.
-fn same_base(operations: &[&Operation], initial: &Value) -> Option<(Anomaly, Conflict)> {
+fn same_base(
+    operations: &[&Operation],
+    initial: &Value,
+    census: &mut Census,
+) -> Option<(Anomaly, Conflict)> {
     let mut bases = BTreeMap::<Value, &Operation>::new();
     let mut first = None;
     let one_way = is_one_way(operations);
@@ -117,24 +123,25 @@ fn same_base(operations: &[&Operation], initial: &Value) -> Option<(Anomaly, Con
             continue;
         };
         if let Some(other) = bases.insert(base.clone(), update) {
-            census::note_operation(update);
+            census.note_operation(update.id);
             if first.is_some() {
                 continue;
             }
-            let anomaly = Anomaly {
-                explanation: format!(
-                    "Lost update: {} and {} both started from {}, so one overwrote the \
-                     other{PROOF}{}, and {}",
+            let explanation = Wording::new(
+                "Lost update",
+                format!(
+                    "{} and {} both started from {}, so one overwrote the other",
                     noun(other),
                     noun(update),
-                    binding(&update.key, &short(&base)),
-                    told(other),
-                    told(update),
+                    binding(&update.key, &short(&base))
                 ),
+            )
+            .with_proof(format!("{}, and {}", told(other), told(update)));
+            let anomaly = Anomaly {
                 operations: vec![other.id, update.id],
                 key: named_key(&update.key),
                 at_ns: Some(other.complete.ns.max(update.complete.ns)),
-                ..Anomaly::default()
+                ..explanation.into()
             };
             first = Some((anomaly, Conflict::of_rivals(other, update)));
         }
@@ -238,12 +245,14 @@ impl<'a> Sum<'a> {
     fn anomaly(&self, kind: &str, bound: &str) -> Anomaly {
         let Self { read, doubtful, .. } = self;
         let adds = count(self.ok, "increment");
-        let explanation = format!(
-            "{kind}: the final read returned {}, expected {bound}{PROOF}{adds} acknowledged and \
-             {doubtful} with unknown outcome before the read at {}",
-            reading(read),
-            done_at(read),
-        );
+        let explanation = Wording::new(
+            kind,
+            format!("the final read returned {}, expected {bound}", reading(read)),
+        )
+        .with_proof(format!(
+            "{adds} acknowledged and {doubtful} with unknown outcome before the read at {}",
+            done_at(read)
+        ));
         anomaly_of(read, explanation)
     }
 }

@@ -20,6 +20,7 @@ use wrack_history::{
 };
 
 use super::reporters;
+use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::KeepFirst;
@@ -119,7 +120,10 @@ fn anomaly(operation: &Operation, is_dead_letter: bool) -> Anomaly {
     let (what, at) = (request(operation), done_at(operation));
     anomaly_of(
         operation,
-        format!("Missing effect: {what} was acknowledged at {at} but never took effect{why}"),
+        Wording::new(
+            "Missing effect",
+            format!("{what} was acknowledged at {at} but never took effect{why}"),
+        ),
     )
 }
 

@@ -20,12 +20,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::extent::Census;
 use wrack_history::{
     Anomaly, Conflict, Fact, FactRecord, History, Judgement, NodeIndex, SmolStr, Value, duration,
 };
 
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::phrase::place;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{node, request_of};
@@ -100,8 +100,8 @@ struct Order {
     steps: u64,
     ambiguous: u64,
     violations: Vec<Violation>,
-    /// The number of all violations, which includes those that repeat an earlier one.
-    violation_count: u64,
+    /// All violations, including those that repeat an earlier one.
+    census: Census,
 }
 
 impl Invariant for Order {
@@ -147,7 +147,8 @@ impl Invariant for Order {
         }
         let (broken, all) = (self.violations.len(), self.furthest.len());
         judgement.observed = Some(format!("{broken} of {all} keys of consumers out of order"));
-        judgement.count_violations(self.violation_count);
+        judgement.census = self.census.clone();
+        judgement.count_violations(self.census.violations.len() as u64);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
             let conflict = Conflict::between(&violation.after.record, &violation.before.record);
             judgement.contradict_with(violation.anomaly(nodes, history), conflict);
@@ -169,8 +170,7 @@ impl Order {
             *furthest = after;
             return;
         }
-        census::note_at(after.record.ns);
-        self.violation_count += 1;
+        self.census.note_at(after.record.ns);
         if !std::mem::replace(broken, true) {
             let (key, before) = (key.clone(), furthest.clone());
             self.violations.push(Violation { node, key, before, after });
@@ -183,20 +183,25 @@ impl Violation {
         let Self { key, before, after, .. } = self;
         let older = request_of(history, after.operation);
         let newer = request_of(history, before.operation);
-        Anomaly {
-            explanation: format!(
-                "Out of order: {} applied {newer} before {older}{}, although {older} was \
-                 committed first{PROOF}they took effect at {} and {}",
+        let explanation = Wording::new(
+            "Out of order",
+            format!(
+                "{} applied {newer} before {older}{}, although {older} was committed first",
                 node(nodes, self.node),
-                place("on", key),
-                duration::seconds(before.record.ns),
-                duration::seconds(after.record.ns),
+                place("on", key)
             ),
+        )
+        .with_proof(format!(
+            "they took effect at {} and {}",
+            duration::seconds(before.record.ns),
+            duration::seconds(after.record.ns)
+        ));
+        Anomaly {
             operations: vec![after.operation, before.operation],
             key: Some(key.clone()),
             at_ns: Some(after.record.ns),
             nodes: vec![self.node],
-            ..Anomaly::default()
+            ..explanation.into()
         }
     }
 }

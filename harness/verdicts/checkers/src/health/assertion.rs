@@ -12,11 +12,11 @@ mod across_nodes;
 use std::collections::BTreeSet;
 
 use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::extent::Census;
 use wrack_history::run::TEST_RUNNER;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
-use crate::explanation::{ASSERTION_EXCESS, EXCESS_PREFIX};
-use crate::extent::census;
+use crate::explanation::{ASSERTION_EXCESS, EXCESS_PREFIX, Wording};
 use crate::support::tally::KeepFirst;
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, EXCESSES, Guarantee, Invariant, Judge};
@@ -44,7 +44,8 @@ struct Assertions {
     /// The node and name of each failure, and whether it found too much.
     seen: BTreeSet<(NodeIndex, SmolStr, bool)>,
     failed: Vec<FactRecord>,
-    failures: u64,
+    /// All failed assertions and clashes.
+    census: Census,
     excesses: u64,
     across_nodes: AcrossNodes,
 }
@@ -52,11 +53,10 @@ struct Assertions {
 impl Invariant for Assertions {
     fn observe(&mut self, record: &FactRecord) {
         self.facts += 1;
-        self.across_nodes.observe(record);
+        self.across_nodes.observe(record, &mut self.census);
         let Fact::AssertionFailed { name, message } = &record.fact else { return };
-        census::note_at(record.ns);
+        self.census.note_at(record.ns);
         let is_excess = message.starts_with(EXCESS_PREFIX);
-        self.failures += 1;
         self.excesses += u64::from(is_excess);
         let failure = (record.node, name.clone(), is_excess);
         if self.failed.len() < ANOMALIES_MAX && self.seen.insert(failure) {
@@ -67,7 +67,8 @@ impl Invariant for Assertions {
     fn judgement(&mut self, nodes: &[SmolStr]) -> Judgement {
         let mut judgement = Judgement::new(GUARANTEE.info.code);
         judgement.examine("facts", self.facts);
-        judgement.count_violations(self.failures + self.across_nodes.clashes);
+        judgement.census = self.census.clone();
+        judgement.count_violations(self.census.violations.len() as u64);
         if self.excesses > 0 {
             judgement.examine(EXCESSES, self.excesses);
         }
@@ -83,24 +84,25 @@ impl Invariant for Assertions {
                         .get(usize::from(record.node))
                         .is_some_and(|host| host == TEST_RUNNER) =>
                 {
-                    format!("Test failed: {name} at {at}: {message}")
+                    Wording::new("Test failed", format!("{name} at {at}: {message}"))
                 }
-                ("panic", message) => format!("Panic: {node} panicked at {at}: {message}"),
-                (name, "") => format!("Assertion failed: \"{name}\" was false on {node} at {at}"),
+                ("panic", message) => {
+                    Wording::new("Panic", format!("{node} panicked at {at}: {message}"))
+                }
+                (name, "") => Wording::new(
+                    "Assertion failed",
+                    format!("\"{name}\" was false on {node} at {at}"),
+                ),
                 (name, message) => {
                     let (kind, message) = match message.strip_prefix(EXCESS_PREFIX) {
                         Some(rest) => (ASSERTION_EXCESS, rest),
                         None => ("Assertion failed", message),
                     };
-                    format!("{kind}: \"{name}\" was false on {node} at {at}: {message}")
+                    Wording::new(kind, format!("\"{name}\" was false on {node} at {at}: {message}"))
                 }
             };
-            let anomaly = Anomaly {
-                explanation,
-                at_ns: Some(record.ns),
-                nodes: vec![record.node],
-                ..Anomaly::default()
-            };
+            let anomaly =
+                Anomaly { at_ns: Some(record.ns), nodes: vec![record.node], ..explanation.into() };
             judgement.contradict_with(anomaly, Conflict::alone(record));
         }
         judgement

@@ -19,6 +19,7 @@ use wrack_history::duration::{SECOND, seconds};
 use wrack_history::event::{Exit, ExitPolicy, MemberEvent, is_damaged, is_due_to_damage, refusing};
 use wrack_history::{Anomaly, Conflict, Fact, Judgement, NemesisEvent, NodeIndex, Settings};
 
+use crate::explanation::Wording;
 use crate::support::anomaly::fact_at;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{count, node};
@@ -105,14 +106,11 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
             "" => "it logged no fatal error".to_owned(),
             line => format!("it logged: {line}"),
         };
-        let anomaly = Anomaly {
-            explanation: format!(
-                "Unexpected exit: {name} exited with {status} at {at}, {why}; {log}"
-            ),
-            at_ns: Some(ns),
-            nodes: vec![*member],
-            ..Anomaly::default()
-        };
+        let explanation = Wording::new(
+            "Unexpected exit",
+            format!("{name} exited with {status} at {at}, {why}; {log}"),
+        );
+        let anomaly = Anomaly { at_ns: Some(ns), nodes: vec![*member], ..explanation.into() };
         let offending = fact_at(evidence.facts, ns, |record| {
             record.node == *member && record.fact == Fact::Crashed
         });
@@ -190,7 +188,7 @@ mod tests {
             ..Evidence::of_history(&history, "register")
         };
         let anomalies = GUARANTEE.judge(&evidence, &Settings::default()).anomalies;
-        assert_eq!(Vec::from_iter(anomalies.iter().map(|one| &one.explanation)), expected);
+        assert_eq!(Vec::from_iter(anomalies.iter().map(ToString::to_string)), expected);
     }
 
     #[test]

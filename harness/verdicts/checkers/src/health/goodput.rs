@@ -21,7 +21,7 @@ use wrack_history::setting::percent;
 use wrack_history::setting::percent_beside;
 use wrack_history::{Anomaly, Conflict, Exhibit, Judgement, Operation, Settings, answer, duration};
 
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::words::count;
 use crate::{Evidence, Guarantee, Judge, doubted};
 
@@ -93,19 +93,25 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     judgement.compare(share.into(), served.into(), Unit::PerMillion);
     if served < share {
         let conflict = Conflict::unmet(Exhibit::Operation(failed[0]));
-        let anomaly = Anomaly {
-            explanation: format!(
-                "No recovery: {} after the faults ended, only {} of requests were succeeding \
-                 (expected at least {}){PROOF}{ok} of the {} sent from {} on succeeded",
+        let explanation = Wording::new(
+            "No recovery",
+            format!(
+                "{} after the faults ended, only {} of requests were succeeding (expected \
+                     at least {})",
                 duration::format(within),
                 percent_beside(served.into(), share.into()),
-                percent(share),
-                count(offered.len(), "request"),
-                duration::seconds(from_ns),
+                percent(share)
             ),
+        )
+        .with_proof(format!(
+            "{ok} of the {} sent from {} on succeeded",
+            count(offered.len(), "request"),
+            duration::seconds(from_ns)
+        ));
+        let anomaly = Anomaly {
             operations: failed.into_iter().take(5).collect(),
             at_ns: Some(from_ns),
-            ..Anomaly::default()
+            ..explanation.into()
         };
         judgement.contradict_with(anomaly, conflict);
     }

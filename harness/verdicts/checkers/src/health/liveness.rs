@@ -54,7 +54,7 @@ use wrack_history::{
     Anomaly, Conflict, Judgement, Operation, Outcome, Settings, SmolStr, Verdict, duration,
 };
 
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::place;
 use crate::support::tally::KeepFirst;
 use crate::support::words::count;
@@ -371,18 +371,20 @@ fn contradict(judgement: &mut Judgement, check: &ResponseCheck, asked: &[&Operat
     } else {
         String::new()
     };
-    let anomaly = Anomaly {
-        explanation: format!(
-            "No progress: no request{whose} sent from {} on {missing} within {}{after}{}{PROOF}{} \
-             sent",
+    let explanation = Wording::new(
+        "No progress",
+        format!(
+            "no request{whose} sent from {} on {missing} within {}{after}{}",
             duration::seconds(begins),
             duration::format(check.within_ns),
-            reasons(asked),
-            count(asked.len(), "request"),
+            reasons(asked)
         ),
+    )
+    .with_proof(format!("{} sent", count(asked.len(), "request")));
+    let anomaly = Anomaly {
         operations: asked.iter().take(5).map(|one| one.id).collect(),
         at_ns: Some(begins + check.within_ns),
-        ..Anomaly::default()
+        ..explanation.into()
     };
     judgement.keep_first(anomaly, Conflict::unmet(asked[0]));
 }
@@ -443,16 +445,21 @@ fn judge_last(
     if !stalled {
         return;
     }
-    let anomaly = Anomaly {
-        explanation: format!(
-            "No progress: no request succeeded from {} on, although no fault was active{PROOF}{} \
-             sent in the last quarter of the quiet phase",
-            duration::seconds(begin),
-            count(last.len(), "request"),
+    let explanation = Wording::new(
+        "No progress",
+        format!(
+            "no request succeeded from {} on, although no fault was active",
+            duration::seconds(begin)
         ),
+    )
+    .with_proof(format!(
+        "{} sent in the last quarter of the quiet phase",
+        count(last.len(), "request")
+    ));
+    let anomaly = Anomaly {
         operations: last.iter().take(5).map(|one| one.id).collect(),
         at_ns: Some(quiet.end),
-        ..Anomaly::default()
+        ..explanation.into()
     };
     judgement.contradict_with(anomaly, Conflict::unmet(last[0]));
 }

@@ -20,10 +20,10 @@ pub(super) fn title(name: &str) -> String {
     format!("{plain} ({name})")
 }
 
-/// The name of the anomaly that an explanation starts with.
+/// The inverse of [`title`].
 #[cfg(test)]
-pub(super) fn name_in(explanation: &str) -> String {
-    let title = explanation.split(':').next().unwrap();
+pub(super) fn name_in(anomaly: &wrack_history::Anomaly) -> String {
+    let title = anomaly.kind.as_deref().unwrap();
     title
         .split(['(', ')'])
         .nth(1)

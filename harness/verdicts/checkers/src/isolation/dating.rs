@@ -11,7 +11,6 @@ use super::finding::{Finding, Step};
 use super::graph::Kind;
 use super::transactions::{Access, Transactions};
 use super::words;
-use crate::explanation::PROOF;
 use crate::support::words::Moments;
 
 /// The history as it was known at a time. Open operations have an unknown outcome.
@@ -85,11 +84,7 @@ pub fn postpone(
     }
     let name = words::name(proof);
     let Some((step, read)) = stale_read(history, finding, proof, reads) else {
-        let separator = if finding.words.contains(PROOF) { "; " } else { PROOF };
-        anomaly.explanation = format!(
-            "{}{separator}the history shows no violation until {name} completes",
-            finding.words
-        );
+        anomaly.extend_proof(&format!("the history shows no violation until {name} completes"));
         return;
     };
     let missed = history.operation(step.from);
@@ -97,14 +92,15 @@ pub fn postpone(
     let found = words::version(history.style, history.keys[read.key as usize], value);
     let others = finding.steps.iter().filter(|other| *other != step);
     let reasons = Vec::from_iter(others.map(|other| words::reason(history, other)));
-    anomaly.explanation = format!(
-        "{}: {name} read {found} after {overwriter} had overwritten it{PROOF}{}; so {}'s write is \
-         older than {overwriter}'s, and {overwriter} had completed before {name} was invoked",
-        title(&finding.kind),
+    let overwriter = words::name(missed);
+    anomaly.kind = Some(title(&finding.kind).into());
+    anomaly.explanation = format!("{name} read {found} after {overwriter} had overwritten it");
+    anomaly.proof = Some(format!(
+        "{}; so {}'s write is older than {overwriter}'s, and {overwriter} had completed before \
+         {name} was invoked",
         reasons.join("; "),
         words::name(history.operation(step.to)),
-        overwriter = words::name(missed),
-    );
+    ));
     *conflict = Conflict::between(proof, missed);
 }
 

@@ -9,7 +9,7 @@ use super::finding::{Breaks, Finding, Step};
 use super::level::Level;
 use super::transactions::Transactions;
 use super::{graph, kinds, words};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase;
 use crate::support::words::{Moments, list};
 
@@ -32,12 +32,8 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
             let mut all: Vec<u32> = steps.iter().map(|step| step.from).collect();
             all.extend(steps.iter().filter_map(|step| step.reader));
             Finding {
-                words: format!(
-                    "{}: {}{PROOF}{}",
-                    title(&kind),
-                    cycle_headline(history, &steps),
-                    circle(history, &steps)
-                ),
+                words: Wording::new(title(&kind), cycle_headline(history, &steps))
+                    .with_proof(circle(history, &steps)),
                 kind: kind.into(),
                 breaks,
                 operations: operations(&all),
@@ -47,10 +43,12 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
         }
         Broken::LostUpdate { key, writers } => {
             let [one, other] = writers.map(name);
-            let words = format!(
-                "Lost update: {one} and {other} both read the same version of {}, and both \
-                 overwrote it",
-                phrase::key(&named(key))
+            let words = Wording::new(
+                "Lost update",
+                format!(
+                    "{one} and {other} both read the same version of {}, and both overwrote it",
+                    phrase::key(&named(key))
+                ),
             );
             let kind = graph::Kind::ReadWrite;
             let [one, other] = writers;
@@ -68,14 +66,19 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
             cycles.iter_mut().for_each(|steps| words::with_keys(history, steps));
             let [one, other] = writers.map(name);
             let kind: SmolStr = kinds::name_derived(level, &cycles[0]).into();
-            let words = format!(
-                "{}: {one} and {other} both wrote {}, and neither order of these writes fits the \
-                 reads{PROOF}if {one}'s version is older: {}. If {other}'s version is older: {}",
+            let words = Wording::new(
                 title(&kind),
-                phrase::key(&named(key)),
+                format!(
+                    "{one} and {other} both wrote {}, and neither order of these writes fits \
+                     the reads",
+                    phrase::key(&named(key))
+                ),
+            )
+            .with_proof(format!(
+                "if {one}'s version is older: {}. If {other}'s version is older: {}",
                 circle(history, &cycles[0]),
                 circle(history, &cycles[1])
-            );
+            ));
             let all: Vec<u32> = cycles.iter().flatten().map(|step| step.from).collect();
             let [steps, _] = cycles;
             let (operations, key) = (operations(&all), Some(named(key)));
@@ -86,11 +89,14 @@ pub fn describe(history: &Transactions<'_>, level: Level, broken: Broken) -> Fin
             breaks,
             operations: Vec::new(),
             key: None,
-            words: format!(
-                "No order: the transactions cannot be ordered in any way that satisfies \
-                 {}{PROOF}a SAT solver refuted all orders of versions",
-                level.info().name
-            ),
+            words: Wording::new(
+                "No order",
+                format!(
+                    "the transactions cannot be ordered in any way that satisfies {}",
+                    level.info().name
+                ),
+            )
+            .with_proof("a SAT solver refuted all orders of versions"),
             steps: Vec::new(),
         },
     }
@@ -188,13 +194,13 @@ pub fn anomaly(history: &Transactions<'_>, finding: &Finding) -> Anomaly {
         cycle: finding.steps.iter().map(link).collect(),
         ..Counterexample::default()
     };
+
     Anomaly {
-        explanation: finding.words.clone(),
         operations: finding.operations.iter().map(operation).map(|one| one.id).collect(),
         key: finding.key.clone(),
         at_ns: completed_ns(history, finding),
         counterexample: (!finding.operations.is_empty()).then_some(counterexample),
-        ..Anomaly::default()
+        ..finding.words.clone().into()
     }
 }
 

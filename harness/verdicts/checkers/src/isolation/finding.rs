@@ -4,6 +4,7 @@ use wrack_history::SmolStr;
 
 use super::graph::Kind;
 use super::level::Level;
+use crate::explanation::Wording;
 
 /// The levels that a finding violates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,8 +43,7 @@ pub struct Finding {
     pub operations: Vec<u32>,
     /// The affected key, if there is only one.
     pub key: Option<SmolStr>,
-    /// An explanation in one or two sentences.
-    pub words: String,
+    pub words: Wording,
     /// The steps of a cycle of transactions.
     pub steps: Vec<Step>,
 }

@@ -5,6 +5,7 @@ use wrack_history::{Operation, Outcome, Value};
 use super::finding::Step;
 use super::graph::{Kind, NONE};
 use super::transactions::{Overwriter, Style, Transactions};
+use crate::explanation::Wording;
 pub use crate::phrase::key_name as key;
 use crate::phrase::{self, binding, ending};
 use crate::support::words::{ELEMENTS_MAX, Moments};
@@ -23,13 +24,9 @@ pub fn name(operation: &Operation) -> String {
 }
 
 /// Describes an anomaly that one transaction shows: `G1a: T3 of process 1 read x = 5, which …`.
-pub fn observed(operation: &Operation, kind: &str, words: &str) -> String {
-    format!(
-        "{}: process {}'s {} {words}",
-        super::anomalies::title(kind),
-        operation.process,
-        name(operation)
-    )
+pub fn observed(operation: &Operation, kind: &str, words: &str) -> Wording {
+    let statement = format!("process {}'s {} {words}", operation.process, name(operation));
+    Wording::new(super::anomalies::title(kind), statement)
 }
 
 /// A transaction with its micro-operations, and its times if they are known: `T3, process 1: read x

@@ -20,7 +20,7 @@ use wrack_guarantees::sequential::counter::adds;
 use wrack_history::catalogue::{GuaranteeInfo, ParameterInfo};
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings};
 
-use crate::explanation::wrong_counter;
+use crate::explanation::{Wording, wrong_counter};
 use crate::support::anomaly::anomaly_of;
 use crate::support::final_reads::settled_reads;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
@@ -108,7 +108,8 @@ fn anomaly(Bounds { read, least, most }: Bounds<'_>, found: i128) -> Anomaly {
         true => least.to_string(),
         false => format!("{least} to {most}"),
     };
-    anomaly_of(read, format!("{}: {}, expected {range}", wrong_counter(found, most), told(read)))
+    let statement = format!("{}, expected {range}", told(read));
+    anomaly_of(read, Wording::new(wrong_counter(found, most), statement))
 }
 
 /// The smallest and the largest value that a read may return.

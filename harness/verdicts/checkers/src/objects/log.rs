@@ -46,8 +46,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Outcome, Settings, Value};
 
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::phrase::call;
 use crate::support::anomaly::{anomaly_among, conflict_among, last_completion, named_key};
 use crate::support::shapes::doubt_misfits;
@@ -109,7 +108,9 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     findings.sort_by_cached_key(|finding| last_completion(&finding.operations).unwrap_or(u64::MAX));
     for finding in findings {
         finding.operations.iter().for_each(|operation| tally.look(operation, true));
-        last_completion(&finding.operations).into_iter().for_each(census::note_at);
+        if let Some(ns) = last_completion(&finding.operations) {
+            judgement.census.note_at(ns);
+        }
         let count = counts.entry(finding.kind).or_default();
         *count += 1;
         if *count <= ANOMALIES_OF_KIND_MAX && judgement.anomalies.len() < ANOMALIES_MAX {
@@ -134,7 +135,7 @@ pub(super) struct Finding<'a> {
     pub kind: &'static str,
     pub key: &'a str,
     pub operations: Vec<&'a Operation>,
-    pub explanation: String,
+    pub explanation: Wording,
 }
 
 impl Finding<'_> {
@@ -279,17 +280,25 @@ impl<'a> Log<'a> {
             let (first, before) = (known.by.process, done_at(known.by));
             let name = name(entry.key);
             let explanation = match *kind {
-                "conflict" => format!(
-                    "Conflicting entries: offset {} of {name} held {other} for process {first} at \
-                     {before}, but {value} for process {by} at {at}",
-                    entry.offset
+                "conflict" => Wording::new(
+                    "Conflicting entries",
+                    format!(
+                        "offset {} of {name} held {other} for process {first} at {before}, but \
+                         {value} for process {by} at {at}",
+                        entry.offset
+                    ),
                 ),
-                _ => format!(
-                    "Duplicate entry: {value} was appended to {name} once but appears at offsets \
-                     {} and {}{PROOF}process {first} saw the first at {before}, and process {by} \
-                     the second at {at}",
-                    known.offset, told.offset
-                ),
+                _ => Wording::new(
+                    "Duplicate entry",
+                    format!(
+                        "{value} was appended to {name} once but appears at offsets {} and {}",
+                        known.offset, told.offset
+                    ),
+                )
+                .with_proof(format!(
+                    "process {first} saw the first at {before}, and process {by} the second \
+                         at {at}"
+                )),
             };
             Finding { kind, key: entry.key, operations: vec![known.by, told.by], explanation }
         })
@@ -321,9 +330,12 @@ impl<'a> Log<'a> {
                     kind: "phantom",
                     key,
                     operations: vec![handed.read],
-                    explanation: format!(
-                        "Phantom entry: process {process} received {value} at offset {offset} of \
-                         {name} at {at}, {why}"
+                    explanation: Wording::new(
+                        "Phantom entry",
+                        format!(
+                            "process {process} received {value} at offset {offset} of {name} at \
+                             {at}, {why}"
+                        ),
                     ),
                 }
             })
@@ -357,15 +369,20 @@ impl<'a> Log<'a> {
                     kind: "lost",
                     key,
                     operations: vec![append, read],
-                    explanation: format!(
-                        "Lost entry: {} to {} was acknowledged at {}, but no read returned \
-                         it{PROOF}process {} read {what} at {}",
-                        call(append),
-                        name(key),
-                        done_at(append),
+                    explanation: Wording::new(
+                        "Lost entry",
+                        format!(
+                            "{} to {} was acknowledged at {}, but no read returned it",
+                            call(append),
+                            name(key),
+                            done_at(append)
+                        ),
+                    )
+                    .with_proof(format!(
+                        "process {} read {what} at {}",
                         read.process,
                         done_at(read)
-                    ),
+                    )),
                 })
             })
             .collect()

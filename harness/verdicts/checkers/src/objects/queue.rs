@@ -93,12 +93,13 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             "deliveries",
             queue.messages.values().map(|one| one.receipts.len() as u64).sum(),
         );
+        let census = &mut judgement.census;
         let found = [
             queue.stray(),
-            queue.phantom(),
-            (delivery != AT_MOST_ONCE).then(|| queue.lost(redelivery_ns)).flatten(),
-            (delivery != AT_LEAST_ONCE).then(|| queue.duplicated()).flatten(),
-            is_ordered.then(|| queue.reordered()).flatten(),
+            queue.phantom(census),
+            (delivery != AT_MOST_ONCE).then(|| queue.lost(redelivery_ns, census)).flatten(),
+            (delivery != AT_LEAST_ONCE).then(|| queue.duplicated(census)).flatten(),
+            is_ordered.then(|| queue.reordered(census)).flatten(),
         ];
         for finding in found.into_iter().flatten() {
             match finding {

@@ -28,7 +28,7 @@ use wrack_history::{
     Anomaly, Conflict, Judgement, Moment, Operation, Outcome, Settings, Value, duration,
 };
 
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::anomaly::anomaly_of;
 use crate::support::deletes::undone;
 use crate::support::shapes::doubt_misfits;
@@ -227,10 +227,14 @@ impl Element<'_> {
         } else {
             "Stale read"
         };
-        let explanation = format!(
-            "{kind}: {element} had been added by {since}, but was missing from process \
-             {process}'s read{key} at {at}{PROOF}it {later}"
-        );
+        let explanation = Wording::new(
+            kind,
+            format!(
+                "{element} had been added by {since}, but was missing from process {process}'s \
+                 read{key} at {at}"
+            ),
+        )
+        .with_proof(format!("it {later}"));
         let operations = some_ids([*add, read].into_iter().chain(*last_found));
         Anomaly { operations, ..anomaly_of(read, explanation) }
     }
@@ -240,7 +244,10 @@ fn impossible(read: &Operation, value: &Value, why: &str) -> Anomaly {
     let (process, key, at) = (read.process, within(read), done_at(read));
     anomaly_of(
         read,
-        format!("Unexpected element: process {process} read {}{key} at {at}, {why}", short(value)),
+        Wording::new(
+            "Unexpected element",
+            format!("process {process} read {}{key} at {at}, {why}", short(value)),
+        ),
     )
 }
 

@@ -13,8 +13,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings, SmolStr, Value};
 
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::support::anomaly::named_key;
 use crate::support::tally::{KeepFirst, Tally, some_ids};
 use crate::support::words::{done_at, list, of, short, times};
@@ -55,7 +54,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let mut doubled: Vec<Vec<&Operation>> = doubled.into_values().collect();
     doubled.sort_unstable_by_key(|operations| operations[0].invoke.index);
     for operations in &doubled {
-        operations[1..].iter().copied().for_each(census::note_operation);
+        operations[1..].iter().for_each(|again| judgement.census.note_operation(again.id));
         judgement
             .keep_first(anomaly(operations), Conflict::of_rivals(operations[0], operations[1]));
     }
@@ -71,18 +70,16 @@ fn anomaly(operations: &[&Operation]) -> Anomaly {
         .map(|one| format!("to process {} at {}", one.process, done_at(one)))
         .collect();
 
+    let explanation = Wording::new(
+        "Duplicate ID",
+        format!("{}{} was handed out {}", short(&first.result), of(first), times(operations.len())),
+    )
+    .with_proof(format!("it was returned {}", list(&told)));
     Anomaly {
-        explanation: format!(
-            "Duplicate ID: {}{} was handed out {}{PROOF}it was returned {}",
-            short(&first.result),
-            of(first),
-            times(operations.len()),
-            list(&told)
-        ),
         operations: some_ids(operations.iter().copied()),
         key: named_key(&first.key),
         at_ns: operations.iter().map(|one| one.complete.ns).max(),
-        ..Anomaly::default()
+        ..explanation.into()
     }
 }
 

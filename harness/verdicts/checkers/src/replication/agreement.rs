@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, History, Judgement, SmolStr, duration};
 
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{node, request_of};
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
@@ -74,7 +74,6 @@ impl Invariant for Agreement {
         let of_key = self.chosen.entry(key.clone()).or_default();
         let (first, broken) = of_key.entry(*position).or_insert_with(|| (learned(), false));
         if first.operation != *operation && !std::mem::replace(broken, true) {
-            census::note_at(record.ns);
             let (key, first) = (key.clone(), first.clone());
             self.violations.push(Violation { key, place: *position, first, other: learned() });
         }
@@ -92,6 +91,7 @@ impl Invariant for Agreement {
         if self.learned == 0 {
             judgement.doubt("no node recorded a chosen change");
         }
+        self.violations.iter().for_each(|found| judgement.census.note_at(found.other.record.ns));
         judgement.count_violations(self.violations.len() as u64);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
             let conflict = Conflict::between(&violation.other.record, &violation.first.record);
@@ -109,17 +109,16 @@ impl Violation {
                 (node(nodes, learned.record.node), duration::seconds(learned.record.ns));
             format!("{node} learned {} at {at}", request_of(history, learned.operation))
         };
+        let explanation = Wording::new(
+            "Two values chosen",
+            format!("for position {place} of {key}, {}, but {}", describe(first), describe(other)),
+        );
         Anomaly {
-            explanation: format!(
-                "Two values chosen: for position {place} of {key}, {}, but {}",
-                describe(first),
-                describe(other)
-            ),
             operations: vec![first.operation, other.operation],
             key: Some(key.clone()),
             at_ns: Some(other.record.ns),
             nodes: vec![first.record.node, other.record.node],
-            ..Anomaly::default()
+            ..explanation.into()
         }
     }
 }

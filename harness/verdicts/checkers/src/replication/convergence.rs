@@ -30,7 +30,7 @@ use wrack_history::event::EventKind;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings, Value, Verdict, duration};
 
 use self::in_flight::{InFlight, first_applied};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::binding;
 use crate::support::anomaly::named_key;
 use crate::support::applied::only_writer;
@@ -249,20 +249,22 @@ fn anomaly([one, other]: [&Operation; 2], is_stuck: bool) -> Anomaly {
     operations.sort_unstable();
     let [value, other_value] = contrast(&one.result, &other.result);
     let lasting = if is_stuck { ", and both replicas had stopped changing" } else { "" };
-    Anomaly {
-        explanation: format!(
-            "Replicas diverged: after all writes had finished, process {} read {}, but process {} \
-             read {other_value}{PROOF}the reads ended at {} and {}{lasting}",
+    let explanation = Wording::new(
+        "Replicas diverged",
+        format!(
+            "after all writes had finished, process {} read {}, but process {} read \
+                 {other_value}",
             one.process,
             binding(&one.key, &value),
-            other.process,
-            done_at(one),
-            done_at(other),
+            other.process
         ),
+    )
+    .with_proof(format!("the reads ended at {} and {}{lasting}", done_at(one), done_at(other)));
+    Anomaly {
         operations,
         key: named_key(&one.key),
         at_ns: Some(one.complete.ns.max(other.complete.ns)),
-        ..Anomaly::default()
+        ..explanation.into()
     }
 }
 

@@ -25,7 +25,7 @@ use wrack_history::{
     Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, Settings, SmolStr, Value, duration,
 };
 
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::effects::{Effect, by_key};
 use crate::support::tally::KeepFirst;
 use crate::support::tally::Sizes;
@@ -234,29 +234,33 @@ impl Drift<'_> {
         let copy = node(nodes, self.node);
         let at = duration::seconds(self.ns);
         let explanation = match key {
-            None => format!(
-                "Copy ahead of its source: {copy} claimed at {at} to have applied change \
-                 {offset}, but the source never got past change {known}"
+            None => Wording::new(
+                "Copy ahead of its source",
+                format!(
+                    "{copy} claimed at {at} to have applied change {offset}, but the source \
+                     never got past change {known}"
+                ),
             ),
             Some(key) => {
                 let held = held.map_or_else(|| "nothing".to_owned(), short);
                 let right = right
                     .as_ref()
                     .map_or_else(|| "no such key".to_owned(), |change| short(&change.value));
-                format!(
-                    "Copy drifted: {copy} had {key} = {held} where its source had \
-                     {right}{PROOF}it reported at {at} that it had applied everything up to \
-                     change {offset}"
+                Wording::new(
+                    "Copy drifted",
+                    format!("{copy} had {key} = {held} where its source had {right}"),
                 )
+                .with_proof(format!(
+                    "it reported at {at} that it had applied everything up to change {offset}"
+                ))
             }
         };
         Anomaly {
-            explanation,
             operations: right.iter().map(|change| change.operation).collect(),
             key: key.cloned(),
             at_ns: Some(self.ns),
             nodes: vec![self.node],
-            ..Anomaly::default()
+            ..explanation.into()
         }
     }
 }

@@ -15,11 +15,11 @@
 use std::collections::BTreeMap;
 
 use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::extent::Census;
 use wrack_history::fact::place;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::support::tally::KeepFirst;
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
@@ -70,8 +70,8 @@ struct Violation {
 struct Fencing {
     resources: BTreeMap<SmolStr, Resource>,
     violations: Vec<Violation>,
-    /// The number of all violations, which includes those that repeat an earlier one.
-    violation_count: u64,
+    /// All violations, including those that repeat an earlier one.
+    census: Census,
 }
 
 impl Invariant for Fencing {
@@ -89,8 +89,7 @@ impl Invariant for Fencing {
             _ => (same.writer != *writer).then_some(same),
         };
         let Some(earlier) = earlier else { return };
-        census::note_at(record.ns);
-        self.violation_count += 1;
+        self.census.note_at(record.ns);
         if !std::mem::replace(&mut known.broken, true) {
             self.violations.push(Violation { resource: resource.clone(), earlier, later });
         }
@@ -104,7 +103,8 @@ impl Invariant for Fencing {
         if self.resources.is_empty() {
             judgement.doubt("no fenced resource accepted a write");
         }
-        judgement.count_violations(self.violation_count);
+        judgement.census = self.census.clone();
+        judgement.count_violations(self.census.violations.len() as u64);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
             judgement.contradict_with(violation.anomaly(nodes), violation.conflict());
         }
@@ -127,19 +127,25 @@ impl Violation {
         let describe = |accepted: &Accepted| {
             format!("{} (epoch {})", node(nodes, accepted.writer), place(accepted.epoch))
         };
-        Anomaly {
-            explanation: format!(
-                "Split brain: {resource} accepted a write from {} after it had already accepted \
-                 one from {}{PROOF}the writes were accepted at {} and {}",
+        let explanation = Wording::new(
+            "Split brain",
+            format!(
+                "{resource} accepted a write from {} after it had already accepted one from \
+                     {}",
                 describe(later),
-                describe(earlier),
-                duration::seconds(earlier.ns),
-                duration::seconds(later.ns)
+                describe(earlier)
             ),
+        )
+        .with_proof(format!(
+            "the writes were accepted at {} and {}",
+            duration::seconds(earlier.ns),
+            duration::seconds(later.ns)
+        ));
+        Anomaly {
             key: Some(resource.clone()),
             at_ns: Some(later.ns),
             nodes: vec![earlier.writer, later.writer],
-            ..Anomaly::default()
+            ..explanation.into()
         }
     }
 }

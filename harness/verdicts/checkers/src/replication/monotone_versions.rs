@@ -13,9 +13,10 @@
 use std::collections::BTreeMap;
 
 use wrack_history::catalogue::GuaranteeInfo;
+use wrack_history::extent::Census;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::support::tally::KeepFirst;
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, Guarantee, Invariant, Judge};
@@ -56,8 +57,8 @@ struct Monotone {
     known: BTreeMap<(NodeIndex, SmolStr), (Durable, bool)>,
     versions: u64,
     violations: Vec<Violation>,
-    /// The number of all violations, which includes those that repeat an earlier one.
-    violation_count: u64,
+    /// All violations, including those that repeat an earlier one.
+    census: Census,
 }
 
 impl Invariant for Monotone {
@@ -73,8 +74,7 @@ impl Invariant for Monotone {
             *highest = after;
             return;
         }
-        census::note_at(after.ns);
-        self.violation_count += 1;
+        self.census.note_at(after.ns);
         if !std::mem::replace(broken, true) {
             let (node, resource, before) = (record.node, resource.clone(), *highest);
             self.violations.push(Violation { node, resource, before, after });
@@ -93,7 +93,8 @@ impl Invariant for Monotone {
             self.violations.len(),
             self.known.len()
         ));
-        judgement.count_violations(self.violation_count);
+        judgement.census = self.census.clone();
+        judgement.count_violations(self.census.violations.len() as u64);
         for violation in self.violations.iter().take(ANOMALIES_MAX) {
             judgement.contradict_with(violation.anomaly(nodes), violation.conflict());
         }
@@ -113,20 +114,22 @@ impl Violation {
 
     fn anomaly(&self, nodes: &[SmolStr]) -> Anomaly {
         let Self { resource, before, after, .. } = self;
-        Anomaly {
-            explanation: format!(
-                "Version went backwards: {} had version {} of {resource} on its disk at {}, but \
-                 only version {} at {}",
+        let explanation = Wording::new(
+            "Version went backwards",
+            format!(
+                "{} had version {} of {resource} on its disk at {}, but only version {} at {}",
                 node(nodes, self.node),
                 before.version,
                 duration::seconds(before.ns),
                 after.version,
-                duration::seconds(after.ns),
+                duration::seconds(after.ns)
             ),
+        );
+        Anomaly {
             key: Some(resource.clone()),
             at_ns: Some(after.ns),
             nodes: vec![self.node],
-            ..Anomaly::default()
+            ..explanation.into()
         }
     }
 }

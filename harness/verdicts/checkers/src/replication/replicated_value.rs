@@ -32,7 +32,7 @@ use wrack_guarantees::sequential::{is_acknowledged_change, is_removal};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings, Value};
 
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::{binding, request};
 use crate::replication::deliveries::{Deliveries, Object};
 use crate::support::anomaly::anomaly_of;
@@ -123,13 +123,15 @@ fn judge_acknowledged(evidence: &Evidence<'_>, deliveries: &Deliveries, judgemen
     }
     if let Some(first) = missing.first() {
         let nouns: Vec<String> = missing.iter().map(|one| keyed(one)).collect();
-        let explanation = format!(
-            "Lost write: {} was acknowledged at {}, but no replica recorded it{PROOF}there is no \
-             update for {}",
-            request(first),
-            done_at(first),
-            list(&nouns)
-        );
+        let explanation = Wording::new(
+            "Lost write",
+            format!(
+                "{} was acknowledged at {}, but no replica recorded it",
+                request(first),
+                done_at(first)
+            ),
+        )
+        .with_proof(format!("there is no update for {}", list(&nouns)));
         let operations = missing.iter().take(20).map(|one| one.id).collect();
         judgement.keep_first(
             Anomaly { operations, ..anomaly_of(first, explanation) },
@@ -167,9 +169,12 @@ fn shown_elements(value: &Value) -> &[Value] {
 
 fn wrong_value(read: &Operation, expected: &Value) -> Anomaly {
     let [found, expected] = contrast(&read.result, expected);
-    let explanation = format!(
-        "Wrong merge result: the final read returned {}, but merging all updates gives {expected}",
-        binding(&read.key, &found)
+    let explanation = Wording::new(
+        "Wrong merge result",
+        format!(
+            "the final read returned {}, but merging all updates gives {expected}",
+            binding(&read.key, &found)
+        ),
     );
     anomaly_of(read, explanation)
 }

@@ -16,7 +16,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::catalogue::GuaranteeInfo;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, Settings, SmolStr, duration};
 
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::{binding, place};
 use crate::replication::deliveries::{Deliveries, Updates};
 use crate::replication::replica_value::value_behind;
@@ -112,23 +112,18 @@ fn anomaly(evidence: &Evidence<'_>, updates: usize, [earlier, later]: [&FactReco
     operations.truncate(20);
     let mut nodes = vec![earlier.node, later.node];
     nodes.dedup();
-    Anomaly {
-        explanation: format!(
-            "Replicas diverged: after the same {}, {} had {values}{PROOF}{} reported its value at \
-             {}, and {} at {}",
-            count(updates, "update"),
-            name(later),
-            name(earlier),
-            duration::seconds(earlier.ns),
-            name(later),
-            duration::seconds(later.ns),
-        ),
-        operations,
-        key: named_key(key),
-        at_ns: Some(later.ns),
-        nodes,
-        ..Anomaly::default()
-    }
+    let explanation = Wording::new(
+        "Replicas diverged",
+        format!("after the same {}, {} had {values}", count(updates, "update"), name(later)),
+    )
+    .with_proof(format!(
+        "{} reported its value at {}, and {} at {}",
+        name(earlier),
+        duration::seconds(earlier.ns),
+        name(later),
+        duration::seconds(later.ns)
+    ));
+    Anomaly { operations, key: named_key(key), at_ns: Some(later.ns), nodes, ..explanation.into() }
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use wrack_history::{Anomaly, Conflict, Judgement};
 
 use super::some::{Cycle, Obligation};
 use super::{Knowledge, Open, Rule, kind};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::{call, is_read, place};
 use crate::profile;
 use crate::support::anomaly::{conflict_among, named_key};
@@ -40,22 +40,20 @@ impl Open<'_, '_> {
                 if operation.is_ok() {
                     dated_by = vec![operation];
                 }
-                format!("{}: {}{why}", kind(rule.code), sentence(operation))
+                Wording::new(kind(rule.code), format!("{}{why}", sentence(operation)))
             }
             _ => self.undecided(&obligations, &culprits[0].key, rules),
         };
         let mut operations = Vec::from_iter(culprits.iter().map(|operation| operation.id));
         operations.sort_unstable();
         let told = Vec::from_iter(culprits.iter().map(|operation| told(operation)));
+        let explanation = headline
+            .with_proof(format!("no order of versions explains these operations: {}", list(&told)));
         let anomaly = Anomaly {
-            explanation: format!(
-                "{headline}{PROOF}no order of versions explains these operations: {}",
-                list(&told)
-            ),
             operations,
             key: named_key(&culprits[0].key),
             at_ns: dated_by.iter().map(|operation| operation.complete.ns).max(),
-            ..Anomaly::default()
+            ..explanation.into()
         };
         judgement.keep_first(anomaly, conflict);
     }
@@ -83,10 +81,13 @@ impl Open<'_, '_> {
     }
 
     /// The headline of a cycle in which any of the operations may be the wrong one.
-    fn undecided(&self, obligations: &[Obligation], key: &str, rules: &[Rule]) -> String {
+    fn undecided(&self, obligations: &[Obligation], key: &str, rules: &[Rule]) -> Wording {
         let key = place("to", key);
         if obligations.is_empty() {
-            return format!("Impossible order: no order of the writes{key} explains their results");
+            return Wording::new(
+                "Impossible order",
+                format!("no order of the writes{key} explains their results"),
+            );
         }
         let clause = |obligation: &Obligation| {
             let origin = self.timeline.operation(obligation.origin);
@@ -101,10 +102,14 @@ impl Open<'_, '_> {
         let all = if obligations.len() == 2 { "both" } else { "that" };
         let [rule] = rules else {
             let names = list(&Vec::from_iter(rules.iter().map(|rule| profile(rule.code).name)));
-            return format!(
-                "Impossible order: {clauses}, and no order of the writes{key} satisfies {names} together"
+            return Wording::new(
+                "Impossible order",
+                format!("{clauses}, and no order of the writes{key} satisfies {names} together"),
             );
         };
-        format!("{}: {clauses}, but no order of the writes{key} allows {all}", kind(rule.code))
+        Wording::new(
+            kind(rule.code),
+            format!("{clauses}, but no order of the writes{key} allows {all}"),
+        )
     }
 }

@@ -11,8 +11,7 @@ use wrack_history::{Anomaly, Conflict, Judgement, Operation};
 
 use super::{Knows, OwedBy, Rule, unplaced};
 use crate::consistency::staleness::told;
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::{Object, Read, Rules, Session, Unplaced};
 use crate::support::tally::{KeepFirst, Tally, some_ids};
@@ -141,7 +140,7 @@ impl<'a> Findings<'_, 'a> {
         missed: Option<&Operation>,
         anomaly: impl Fn() -> Anomaly,
     ) {
-        census::note_operation(read);
+        self.judgement.census.note_operation(read.id);
         self.count += 1;
         self.tally.look(read, true);
         let first = self.broken.get(read.key.as_str());
@@ -285,11 +284,14 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
         match (account.session.goes_back(read), account.last_read) {
             (true, Some(last)) => found.contradict(operation, Some(last), || {
                 let (what, at) = (short(&last.result), done_at(last));
-                let explanation = format!(
-                    "Read went backwards: {} after it had already read {what}{PROOF}the earlier \
-                     read was at {at}, and no later changes lead from that value to this one",
-                    sentence(operation)
-                );
+                let explanation = Wording::new(
+                    "Read went backwards",
+                    format!("{} after it had already read {what}", sentence(operation)),
+                )
+                .with_proof(format!(
+                    "the earlier read was at {at}, and no later changes lead from that \
+                         value to this one"
+                ));
                 Anomaly {
                     operations: some_ids([last, operation]),
                     ..anomaly_of(operation, explanation)
@@ -321,13 +323,11 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
             ),
             ..anomaly_of(
                 read,
-                format!(
-                    "{}: {}, which {}{PROOF}the read was at {}, but {why}",
+                Wording::new(
                     super::kind(self.rule.code),
-                    sentence(read),
-                    change.lack(object.kind),
-                    done_at(read)
-                ),
+                    format!("{}, which {}", sentence(read), change.lack(object.kind)),
+                )
+                .with_proof(format!("the read was at {}, but {why}", done_at(read))),
             )
         }
     }

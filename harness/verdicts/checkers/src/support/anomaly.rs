@@ -1,5 +1,6 @@
 //! The parts of an anomaly and its conflict that come from its operations and facts.
 
+use crate::explanation::Wording;
 use std::collections::BTreeSet;
 
 use wrack_history::{Anomaly, Conflict, Exhibit, FactRecord, Operation, SmolStr};
@@ -12,20 +13,19 @@ pub(crate) fn some_ids<'a>(operations: impl IntoIterator<Item = &'a Operation>) 
 }
 
 /// An anomaly of one operation and its key, at the time of its completion.
-pub(crate) fn anomaly_of(operation: &Operation, explanation: String) -> Anomaly {
+pub(crate) fn anomaly_of(operation: &Operation, explanation: Wording) -> Anomaly {
     Anomaly {
-        explanation,
         operations: vec![operation.id],
         key: named_key(&operation.key),
         at_ns: Some(operation.complete.ns),
-        ..Anomaly::default()
+        ..explanation.into()
     }
 }
 
 /// An anomaly of several operations, without a key, at the time of their last completion.
-pub(crate) fn anomaly_among(operations: &[&Operation], explanation: String) -> Anomaly {
+pub(crate) fn anomaly_among(operations: &[&Operation], explanation: Wording) -> Anomaly {
     let (at_ns, operations) = (last_completion(operations), some_ids(operations.iter().copied()));
-    Anomaly { explanation, operations, at_ns, ..Anomaly::default() }
+    Anomaly { operations, at_ns, ..explanation.into() }
 }
 
 /// The conflict of operations that no order explains. The last result completes the contradiction, so it counts as offending.

@@ -175,8 +175,8 @@ mod tests {
                     };
                     let [read, missed] = [read, missed].map(|id| history.operation(*id).unwrap());
                     let is_right = position(read) < position(missed) && anomaly.at_ns == Some(read.complete.ns);
-                    prop_assert!(conflict.is_mutual || is_right, "{text}{}", anomaly.explanation);
-                    prop_assert!(!(conflict.is_mutual && has_facts), "{text}{}", anomaly.explanation);
+                    prop_assert!(conflict.is_mutual || is_right, "{text}{anomaly}");
+                    prop_assert!(!(conflict.is_mutual && has_facts), "{text}{anomaly}");
                 }
             }
         }

@@ -196,7 +196,7 @@ impl Case<'_> {
     pub fn rejects(&self, explanation: &str) {
         let judgement = self.judge();
         assert_eq!(judgement.verdict, wrack_history::Verdict::Invalid, "{judgement:#?}");
-        assert_eq!(judgement.anomalies[0].explanation, explanation);
+        assert_eq!(judgement.anomalies[0].to_string(), explanation);
         assert_eq!(judgement.anomalies[0].code, self.guarantee.info.code);
     }
 

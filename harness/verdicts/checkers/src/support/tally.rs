@@ -7,7 +7,6 @@ use rustc_hash::FxHashMap;
 use wrack_history::{Anomaly, Conflict, Distribution, Judgement, Operation, Share, SmolStr};
 
 use crate::explanation::is_excess;
-use crate::extent::census;
 pub(crate) use crate::support::anomaly::some_ids;
 use crate::support::words::list;
 use crate::{ANOMALIES_MAX, UNLISTED_ANOMALIES, VIOLATIONS};
@@ -17,13 +16,14 @@ pub(crate) trait KeepFirst {
     /// The only [excess](is_excess) is always kept, and so is the only anomaly that is not one.
     fn keep_first(&mut self, anomaly: Anomaly, conflict: Conflict);
 
-    /// Records the number of all violations, for a checker that watches the run and so cannot use the census.
+    /// Records the number of all violations, for a checker that watches the run and so does not pass through `extent::counted`.
     fn count_violations(&mut self, count: u64);
 }
 
 impl KeepFirst for Judgement {
     fn keep_first(&mut self, anomaly: Anomaly, conflict: Conflict) {
-        census::note_anomaly(&anomaly);
+        self.census.anomalies.push((&anomaly).into());
+        self.census.excesses += u64::from(is_excess(&anomaly));
         self.contradict_with(anomaly, conflict);
         if self.anomalies.len() > ANOMALIES_MAX {
             self.examine(UNLISTED_ANOMALIES, 1);

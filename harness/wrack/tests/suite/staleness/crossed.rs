@@ -97,9 +97,9 @@ fn flaw(design: &DesignInfo, judgement: &Judgement) -> Option<String> {
     match (judgement.verdict, judgement.anomalies.first()) {
         (Verdict::Unknown, _) => judgement.reason.clone(),
         (_, Some(anomaly)) => {
-            let is_misread = MISREAD.iter().any(|words| anomaly.explanation.contains(words));
-            (!may_break || is_misread && !anomaly.explanation.contains("no client removed"))
-                .then(|| anomaly.explanation.clone())
+            let is_misread = MISREAD.iter().any(|words| anomaly.to_string().contains(words));
+            (!may_break || is_misread && !anomaly.to_string().contains("no client removed"))
+                .then(|| anomaly.to_string())
         }
         _ if judgement.examined.values().all(|count| *count == 0) => {
             Some("nothing was examined".into())

@@ -140,7 +140,7 @@ pub(crate) fn name_members(record: &mut Record, judgements: &mut [Judgement]) {
         all.dedup();
         all.truncate(NAMED_MAX);
         if !all.is_empty() {
-            wrack_checkers::explanation::extend_proof(&mut anomaly.explanation, &all.join(", "));
+            anomaly.extend_proof(&all.join(", "));
         }
     }
 }

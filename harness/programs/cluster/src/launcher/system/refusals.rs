@@ -51,7 +51,7 @@ fn withdraw(judgement: &mut Judgement, since_ns: u64, why: &str) {
     let withdrawn = Vec::from_iter(judgement.anomalies.extract_if(.., follows));
     if let ([first, ..], []) = (&withdrawn[..], &judgement.anomalies[..]) {
         judgement.verdict = Verdict::Valid;
-        judgement.doubt(format!("{why}, which may explain this: {}", first.explanation));
+        judgement.doubt(format!("{why}, which may explain this: {first}"));
     }
 }
 

@@ -58,7 +58,7 @@ pub(crate) fn tell_wait(request: &RunRequest<'_>, events: &[Event], judgements: 
     for anomaly in awaiting.flat_map(|judgement| &mut judgement.anomalies) {
         if anomaly.at_ns.is_some_and(|ns| ns >= ended_ns) {
             let wait = format!(", after a wait of {waited} (`settles_within` is {bound})");
-            wrack_checkers::explanation::extend_headline(&mut anomaly.explanation, &wait);
+            anomaly.explanation += &wait;
         }
     }
 }

@@ -12,6 +12,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, Operation, SmolStr};
 
 use crate::Evidence;
+use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::tally::KeepFirst;
 use crate::support::words::list;
@@ -89,9 +90,12 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
         let sum: i128 = amounts.iter().map(|(_, amount)| i128::from(*amount)).sum();
         if sum != 0 {
             wrong += 1;
-            let why = format!(
-                "Unbalanced entry: entry {entry} of the {book} for {} adds up to {sum}, not 0",
-                name(&operations, *operation),
+            let why = Wording::new(
+                "Unbalanced entry",
+                format!(
+                    "entry {entry} of the {book} for {} adds up to {sum}, not 0",
+                    name(&operations, *operation)
+                ),
             );
             let record = postings[operation]
                 .iter()
@@ -109,10 +113,13 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
                     .iter()
                     .map(|(book, amount)| format!("{amount} in the {book}"))
                     .collect();
-                let why = format!(
-                    "Books disagree: account {account} ended with different amounts for {}: {}",
-                    name(&operations, operation),
-                    list(&amounts),
+                let why = Wording::new(
+                    "Books disagree",
+                    format!(
+                        "account {account} ended with different amounts for {}: {}",
+                        name(&operations, operation),
+                        list(&amounts)
+                    ),
                 );
                 contradict(
                     judgement,
@@ -184,9 +191,9 @@ fn name(operations: &FxHashMap<u64, &Operation>, operation: u64) -> String {
     }
 }
 
-fn contradict(judgement: &mut Judgement, operation: u64, explanation: String, conflict: Conflict) {
+fn contradict(judgement: &mut Judgement, operation: u64, explanation: Wording, conflict: Conflict) {
     let operations = vec![operation];
-    judgement.keep_first(Anomaly { explanation, operations, ..Anomaly::default() }, conflict);
+    judgement.keep_first(Anomaly { operations, ..explanation.into() }, conflict);
 }
 
 #[cfg(test)]

@@ -95,7 +95,7 @@ fn a_value_that_was_never_written_and_an_effect_before_its_cause_are_anomalies()
                    p2@2 read  y - 1..2 1
                    p2@2 write x 1 3..4";
     let judgement = GUARANTEE.on("register", history).judge();
-    assert!(judgement.anomalies[0].explanation.contains("Proof: CyclicCO: "), "{judgement:?}");
+    assert!(judgement.anomalies[0].to_string().contains("Proof: CyclicCO: "), "{judgement:?}");
     assert_eq!(judgement.anomalies[0].operations, [0, 1, 2, 3]);
 }
 

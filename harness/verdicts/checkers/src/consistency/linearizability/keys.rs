@@ -18,9 +18,7 @@ pub(super) fn map<T: Sync, R: Send>(
 ) -> Vec<R> {
     #[cfg(feature = "all")]
     if items.len() > 1 && operations >= PARALLEL_MIN {
-        // While it waits, this thread may work on another run, whose violations must stay apart.
-        let all = || items.par_iter().map(work).collect();
-        return crate::extent::census::take(all).0;
+        return items.par_iter().map(work).collect();
     }
     let _ = operations;
     items.iter().map(work).collect()

@@ -5,6 +5,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use wrack_guarantees::sequential::Specification;
+use wrack_history::extent::Census;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Value, Verdict};
 
 use super::call::{Answer, Core};
@@ -12,7 +13,6 @@ use super::shrink::{in_doubt, prefix};
 use super::{decide, earliest};
 use crate::Evidence;
 use crate::consistency::staleness::overwritten_reads;
-use crate::extent::census;
 use crate::support::register::{is_ok_read, left};
 
 /// Limits the rounds of the search: their number times the operations of all invalid keys.
@@ -21,8 +21,9 @@ const ROUNDS_MAX: usize = 100;
 /// The states of one decision, per operation. The search gives up on a key that is hard to decide.
 const STATES_PER_OPERATION: u64 = 20;
 
-/// Reports the violations of all invalid keys to the census. There may be more.
-pub(crate) fn note_all(evidence: &Evidence<'_>, judgement: &Judgement) {
+/// The violations of all invalid keys. There may be more.
+pub(crate) fn census(evidence: &Evidence<'_>, judgement: &Judgement) -> Census {
+    let mut census = Census::default();
     let initial = evidence.specification().settled(&evidence.history.operations);
     let specification = Specification { initial: &initial, ..evidence.specification() };
     let mut keys = Vec::from_iter(evidence.by_key());
@@ -35,13 +36,19 @@ pub(crate) fn note_all(evidence: &Evidence<'_>, judgement: &Judgement) {
             let read = proven_later(anomaly, operations);
             stale.extend(read.filter(|read| stale.iter().all(|known| known.id != read.id)));
         }
-        stale.iter().copied().for_each(census::note_stale_read);
+        stale.iter().for_each(|read| census.note_stale_read(read));
         if rounds > 0 {
             let stale = FxHashSet::from_iter(stale.iter().map(|read| read.id));
             let others = operations.iter().filter(|operation| !stale.contains(&operation.id));
-            note_contradictions(specification, others.copied().cloned().collect(), rounds);
+            note_contradictions(
+                &mut census,
+                specification,
+                others.copied().cloned().collect(),
+                rounds,
+            );
         }
     }
+    census
 }
 
 /// The read that dates an anomaly whose proof has a later result. That read is known to be the stale one,
@@ -81,6 +88,7 @@ fn stale_reads_of_key<'a>(
 }
 
 fn note_contradictions(
+    census: &mut Census,
     specification: Specification<'_>,
     mut operations: Vec<Operation>,
     rounds: usize,
@@ -102,7 +110,7 @@ fn note_contradictions(
         let Some(culprit) = answered.find(|operation| operation.complete.index == index) else {
             return;
         };
-        census::note_operation(culprit);
+        census.note_operation(culprit.id);
         *culprit = in_doubt(culprit);
     }
 }

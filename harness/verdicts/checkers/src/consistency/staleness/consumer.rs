@@ -11,7 +11,7 @@ use wrack_history::{Anomaly, Conflict, Fact, FactRecord, NodeIndex, Operation, d
 
 use super::measure::{Measure, VISIBILITY};
 use crate::Evidence;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Sizes};
@@ -37,7 +37,7 @@ pub(super) fn judge<'h>(measure: &mut Measure<'_, 'h, '_>, evidence: &Evidence<'
         measure.series.consumer.push((change.complete.ns, ns));
         visibility.record(change, ns);
         if ns > measure.bound {
-            census::note_at(change.complete.ns + measure.bound);
+            measure.judgement.census.note_at(change.complete.ns + measure.bound);
         }
         if ns > measure.bound && late.insert(&change.key) {
             let anomaly = anomaly(evidence, consumer, (change, arrived_ns), measure.bound);
@@ -96,11 +96,14 @@ fn anomaly(
             later(evidence.phases.end_ns)
         ),
     };
-    let explanation = format!(
-        "Consumer lag: {} was acknowledged at {}, but {name} {arrival} (limit {})",
-        request(change),
-        done_at(change),
-        duration::format(bound)
+    let explanation = Wording::new(
+        "Consumer lag",
+        format!(
+            "{} was acknowledged at {}, but {name} {arrival} (limit {})",
+            request(change),
+            done_at(change),
+            duration::format(bound)
+        ),
     );
     Anomaly {
         at_ns: Some(change.complete.ns + bound),

@@ -3,7 +3,7 @@
 use rustc_hash::FxHashMap;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, NodeIndex, SmolStr, Value, duration};
 
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::words::node;
 
 /// The name of the custom fact: a cache contains a version of a key, as the pair `[key, version]`.
@@ -29,19 +29,24 @@ pub(super) fn too_late(facts: &[FactRecord], nodes: &[SmolStr]) -> Vec<(Anomaly,
             newest.insert((*cache, key), (*version, record));
             continue;
         }
-        let anomaly = Anomaly {
-            explanation: format!(
-                "Stale cache fill: {} cached version {version} of {key} after it had already \
-                 cached version {known}{PROOF}the older version was cached at {}, and the newer \
-                 one at {}",
-                node(nodes, *cache),
-                duration::seconds(*ns),
-                duration::seconds(earlier.ns),
+        let explanation = Wording::new(
+            "Stale cache fill",
+            format!(
+                "{} cached version {version} of {key} after it had already cached version \
+                     {known}",
+                node(nodes, *cache)
             ),
+        )
+        .with_proof(format!(
+            "the older version was cached at {}, and the newer one at {}",
+            duration::seconds(*ns),
+            duration::seconds(earlier.ns)
+        ));
+        let anomaly = Anomaly {
             key: Some(key.clone()),
             at_ns: Some(*ns),
             nodes: vec![*cache],
-            ..Anomaly::default()
+            ..explanation.into()
         };
         found.push((anomaly, Conflict::between(record, earlier)));
     }
@@ -64,7 +69,7 @@ mod tests {
         let facts: Vec<_> =
             timed.map(|(s, fact)| FactRecord { ns: s * 1_000_000_000, node: 0, fact }).collect();
         let found = too_late(&facts, &["app".into()]);
-        found.into_iter().map(|(anomaly, _)| anomaly.explanation).collect()
+        found.into_iter().map(|(anomaly, _)| anomaly.to_string()).collect()
     }
 
     #[test]

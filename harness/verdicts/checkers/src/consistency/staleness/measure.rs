@@ -9,8 +9,7 @@ use wrack_history::{Anomaly, Conflict, Judgement, Operation, SmolStr};
 use super::unordered::{anomaly, exact};
 use super::{StalenessSeries, consumer};
 use crate::Evidence;
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::phrase::call;
 use crate::support::changes::Unplaced;
 use crate::support::tally::{KeepFirst, Sizes, Tally, region};
@@ -96,9 +95,9 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
 
     fn look(&mut self, lag: &Lag<'a>, is_last: bool) {
         if lag.ns() > self.bound {
-            census::note_stale_read(lag.read);
+            self.judgement.census.note_stale_read(lag.read);
         } else if lag.breaks(self.bound) {
-            census::note_operation(lag.read);
+            self.judgement.census.note_operation(lag.read.id);
         }
         self.tally.look(lag.read, lag.breaks(self.bound));
         match &lag.unplaced {
@@ -149,14 +148,12 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
     fn anomaly(&self, lag: &Lag<'_>, why: impl Fn() -> String) -> Anomaly {
         let explanation = match (&lag.unplaced, lag.missed) {
             (Some(Unplaced::Impossible(why)), _) => {
-                format!("Impossible read: {}", told(lag.read, why))
+                Wording::new("Impossible read", told(lag.read, why))
             }
-            (_, Some((change, ns))) => format!(
-                "{}{PROOF}{}",
-                too_stale(lag.read, change, ns, self.bound),
-                told(lag.read, &why())
-            ),
-            (_, None) => format!("Stale read: {}", told(lag.read, &why())),
+            (_, Some((change, ns))) => {
+                too_stale(lag.read, change, ns, self.bound).with_proof(told(lag.read, &why()))
+            }
+            (_, None) => Wording::new("Stale read", told(lag.read, &why())),
         };
         let shown: Vec<_> =
             lag.missed.map(|(change, _)| change).into_iter().chain([lag.read]).collect();
@@ -215,15 +212,15 @@ pub(crate) fn told(read: &Operation, words: &str) -> String {
 }
 
 /// The headline for a read that was `ns` behind `change`.
-pub(super) fn too_stale(read: &Operation, change: &Operation, ns: u64, bound_ns: u64) -> String {
-    format!(
-        "{}: {}, which was {} behind {} (limit {})",
-        stale_kind(read),
+pub(super) fn too_stale(read: &Operation, change: &Operation, ns: u64, bound_ns: u64) -> Wording {
+    let statement = format!(
+        "{}, which was {} behind {} (limit {})",
         sentence(read),
         duration::beside(ns, bound_ns),
         call(change),
         duration::format(bound_ns)
-    )
+    );
+    Wording::new(stale_kind(read), statement)
 }
 
 /// What a judgement counts if its staleness is only a lower limit.

@@ -22,8 +22,7 @@ use super::key::Key;
 use super::limits::{Limits, Narrowing};
 use super::measure::{VISIBILITY, see_in_time};
 use crate::consistency::linearizability;
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::phrase::call;
 use crate::support::anomaly::{conflict_among, named_key};
 use crate::support::tally::{KeepFirst, Sizes, Tally, some_ids};
@@ -76,9 +75,9 @@ pub(crate) fn judge(
         for (read, behind) in key.reads.iter().zip(&found.behind) {
             tally.look(read.operation, behind.ns().is_none_or(|ns| ns > bound));
             match behind.ns() {
-                Some(ns) if ns > bound => census::note_stale_read(read.operation),
+                Some(ns) if ns > bound => judgement.census.note_stale_read(read.operation),
                 Some(_) => (),
-                None => census::note_operation(read.operation),
+                None => judgement.census.note_operation(read.operation.id),
             }
             series.reads.extend(behind.ns().map(|ns| (read.operation.invoke.ns, ns)));
         }
@@ -119,7 +118,7 @@ pub(crate) fn judge(
 
 /// Why a key does not keep the bound, and the operations that show it first.
 struct Explained<'a> {
-    explanation: String,
+    explanation: Wording,
     shown: Vec<&'a Operation>,
     conflict: Conflict,
 }
@@ -183,23 +182,28 @@ impl Found {
             self.blamed.iter().map(|read| key.reads[*read].operation).collect();
         if shown.is_empty() {
             let (shown, conflict) = contradicting_changes(evidence, key);
-            let words = format!(
-                "Inconsistent results: no order of the writes{} explains the cas results while \
-                 keeping reads at most {} behind",
-                of(shown[0]),
-                duration::format(bound)
+            let words = Wording::new(
+                "Inconsistent results",
+                format!(
+                    "no order of the writes{} explains the cas results while keeping reads at \
+                     most {} behind",
+                    of(shown[0]),
+                    duration::format(bound)
+                ),
             );
             return Explained { explanation: words, shown, conflict };
         }
         let moments = Moments::of(shown.iter().copied());
         let reads = shown.iter().map(|read| format!("{} {}", noun(read), moments.span(read)));
-        let words = format!(
-            "Stale read: in every possible order of the writes{}, some read is more than {} \
-             behind{PROOF}the closest orders fail at {}",
-            of(shown[0]),
-            duration::format(bound),
-            list(&reads.collect::<Vec<_>>())
-        );
+        let words = Wording::new(
+            "Stale read",
+            format!(
+                "in every possible order of the writes{}, some read is more than {} behind",
+                of(shown[0]),
+                duration::format(bound)
+            ),
+        )
+        .with_proof(format!("the closest orders fail at {}", list(&reads.collect::<Vec<_>>())));
         Explained { explanation: words, conflict: conflict_among(&shown), shown }
     }
 }
@@ -242,16 +246,15 @@ fn stale_by_effects<'a>(
 
 fn replaced(shown: [&Operation; 2], ns: u64, bound: u64) -> Explained<'_> {
     let ([newer, read], moments) = (shown, Moments::of(shown));
-    let words = format!(
-        "{}{PROOF}{} in a read that began at {}, but {} had replaced that value by {}",
-        super::measure::too_stale(read, newer, ns, bound),
+    let proof = format!(
+        "{} in a read that began at {}, but {} had replaced that value by {}",
         sentence(read),
         moments.at(read.invoke.ns),
         noun(newer),
         moments.at(read.invoke.ns - ns),
     );
     Explained {
-        explanation: words,
+        explanation: super::measure::too_stale(read, newer, ns, bound).with_proof(proof),
         shown: shown.to_vec(),
         conflict: Conflict::between(read, newer),
     }
@@ -264,18 +267,18 @@ fn unwritten<'a>(read: &'a Operation, later: Option<&'a Operation>) -> Explained
         format!("{} did not begin until {}", call(write), moments.at(write.invoke.ns))
     });
     let at = moments.at(read.complete.ns);
-    let explanation = format!("Unwritten value: {} at {at}, but {why}", sentence(read));
+    let explanation =
+        Wording::new("Unwritten value", format!("{} at {at}, but {why}", sentence(read)));
     Explained { explanation, shown, conflict: Conflict::new(read, later) }
 }
 
-pub(super) fn anomaly(key: &SmolStr, explanation: String, shown: &[&Operation]) -> Anomaly {
+pub(super) fn anomaly(key: &SmolStr, explanation: Wording, shown: &[&Operation]) -> Anomaly {
     let completed = shown.iter().filter(|operation| operation.is_ok());
     Anomaly {
-        explanation,
         operations: some_ids(shown.iter().copied()),
         key: named_key(key),
         at_ns: completed.map(|operation| operation.complete.ns).max(),
-        ..Anomaly::default()
+        ..explanation.into()
     }
 }
 

@@ -281,13 +281,13 @@ fn keys_that_have_an_order_one_by_one_may_have_none_together() {
                 p2@2 read  x - 12..13";
     let judgement = judge("register", "LIN", text);
     assert_eq!(judgement.verdict, Verdict::Invalid);
-    let why = &judgement.anomalies[0].explanation;
+    let why = judgement.anomalies[0].to_string();
     assert!(why.contains("their timestamps and each client's own order"), "{why}");
 }
 
 #[test]
 fn a_proof_says_how_its_times_differ_from_the_recorded_ones() {
-    let proof = |text| judge("register", "LIN", text).anomalies.remove(0).explanation;
+    let proof = |text| judge("register", "LIN", text).anomalies.remove(0).to_string();
     let far_apart = "p1@1 write x 1 10..11\n p2@2 read x - 40..41";
     let loose = proof(far_apart);
     assert!(loose.contains("0.016 s"), "{loose}");
@@ -304,7 +304,7 @@ fn a_proof_says_how_its_times_differ_from_the_recorded_ones() {
 
     let asked = (&["LIN"][..], &Settings::default());
     let exact = judged(&story::history(far_apart), "register", asked, Some(0));
-    assert!(!exact[0].anomalies[0].explanation.contains(clock));
+    assert!(!exact[0].anomalies[0].to_string().contains(clock));
 }
 
 #[test]

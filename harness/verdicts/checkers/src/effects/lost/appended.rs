@@ -15,8 +15,7 @@ use wrack_history::{Anomaly, Conflict, Judgement, Operation, SmolStr, Value};
 
 use super::{LOST_WRITES, count_of};
 use crate::Evidence;
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::phrase;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{done_at, short};
@@ -74,7 +73,7 @@ pub(super) fn judge(evidence: &Evidence<'_>, judgement: &mut Judgement) {
                 continue;
             };
             lost += 1;
-            census::note_operation(append.by);
+            judgement.census.note_operation(append.by.id);
             transactions.insert(append.by.id);
             let (read, _) = list.last.expect("a missing append implies a read");
             judgement
@@ -140,25 +139,24 @@ impl<'a> List<'a> {
         };
         let mut operations = vec![append.by.id, later.by.id, read.id];
         operations.sort_unstable();
-        Anomaly {
-            explanation: format!(
-                "Lost write: T{} appended {} to {} and committed, but no read returned that \
-                 element{PROOF}it was acknowledged at {}, and T{} read {} at {} with the later \
-                 append of {}",
+        let explanation = Wording::new(
+            "Lost write",
+            format!(
+                "T{} appended {} to {} and committed, but no read returned that element",
                 append.by.id,
                 append.element,
-                phrase::key(&name),
-                done_at(append.by),
-                read.id,
-                short(&Value::list(found.iter().cloned())),
-                done_at(read),
-                later.element,
+                phrase::key(&name)
             ),
-            operations,
-            key: Some(name),
-            at_ns: Some(read.complete.ns),
-            ..Anomaly::default()
-        }
+        )
+        .with_proof(format!(
+            "it was acknowledged at {}, and T{} read {} at {} with the later append of {}",
+            done_at(append.by),
+            read.id,
+            short(&Value::list(found.iter().cloned())),
+            done_at(read),
+            later.element
+        ));
+        Anomaly { operations, key: Some(name), at_ns: Some(read.complete.ns), ..explanation.into() }
     }
 }
 

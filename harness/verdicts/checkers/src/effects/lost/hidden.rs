@@ -13,7 +13,7 @@ use wrack_history::{Anomaly, Conflict, Fact, Judgement, Operation, Outcome, Valu
 use super::lineage::{self, Fate};
 use super::{Losses, UNVERIFIED_WRITES, adds};
 use crate::Evidence;
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::anomaly::named_key;
 use crate::support::changes::Kind;
@@ -144,22 +144,24 @@ fn outvoted(evidence: &Evidence<'_>, is_causal: bool) -> Vec<u64> {
 
 fn anomaly(lost: &[&Operation]) -> Anomaly {
     let first = lost[0];
-    let mut explanation = format!(
-        "Lost write: {} was acknowledged at {}, but the nodes continued from a state without it",
-        request(first),
-        done_at(first),
+    let mut explanation = Wording::new(
+        "Lost write",
+        format!(
+            "{} was acknowledged at {}, but the nodes continued from a state without it",
+            request(first),
+            done_at(first)
+        ),
     );
     if let [_, .., last] = lost {
         let others = count(lost.len() - 1, "other write");
-        explanation +=
-            &format!("{PROOF}that state also lacks {others} acknowledged by {}", done_at(last));
+        explanation.proof =
+            format!("that state also lacks {others} acknowledged by {}", done_at(last));
     }
     Anomaly {
-        explanation,
         operations: lost.iter().take(5).map(|write| write.id).collect(),
         key: named_key(&first.key),
         at_ns: Some(first.complete.ns),
-        ..Anomaly::default()
+        ..explanation.into()
     }
 }
 

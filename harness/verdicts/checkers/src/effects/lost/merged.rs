@@ -7,6 +7,7 @@ use super::Losses;
 use crate::Evidence;
 use crate::consistency::staleness::told;
 use crate::consistency::timing::Clocks;
+use crate::explanation::Wording;
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::{Kind, Object, Objects, Seen, Sight, Unplaced};
 use crate::support::final_reads::final_reads;
@@ -58,9 +59,9 @@ fn lost(object: &Object<'_>, judgement: &mut Judgement) -> Vec<u64> {
         let change = &object.changes[position];
         if lost.is_empty() {
             let (lack, at) = (change.lack(object.kind), done_at(change.operation));
-            let why = format!(
-                "Lost write: the final value {} {lack}, which was acknowledged at {at}",
-                reading(read)
+            let why = Wording::new(
+                "Lost write",
+                format!("the final value {} {lack}, which was acknowledged at {at}", reading(read)),
             );
             let operations = some_ids([change.operation, read]);
             let conflict = Conflict::between(read, change.operation);

@@ -16,7 +16,7 @@ use wrack_history::{
 
 use super::{Losses, hidden};
 use crate::Evidence;
-use crate::explanation::{PROOF, extend_headline};
+use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{count, keyed, list, node};
@@ -52,10 +52,7 @@ pub(super) fn judge<'a>(
                 let conflict = Conflict::between(record, missing[0]);
                 missing.retain(|write| !saved.contains_key(&write.id));
                 if missing.is_empty() {
-                    extend_headline(
-                        &mut anomaly.explanation,
-                        "; the data survived only because it reached another node after the acknowledgement",
-                    );
+                    anomaly.explanation += "; the data survived only because it reached another node after the acknowledgement";
                 }
                 judgement.keep_first(anomaly, conflict);
                 losses.add(&missing);
@@ -198,17 +195,20 @@ fn anomaly(evidence: &Evidence<'_>, record: &FactRecord, missing: &[&Operation])
     let nouns: Vec<String> = missing.iter().map(|write| keyed(write)).collect();
     let lost = if missing.len() == 1 { "it was" } else { "they were" };
     let same_key = missing.iter().all(|write| write.key == missing[0].key);
+    let explanation = Wording::new(
+        "Lost write",
+        format!("{node} acknowledged {what}, but {lost} not on its disk after a restart"),
+    )
+    .with_proof(format!(
+        "when it recovered at {at}, it lacked {}, and had no newer write",
+        list(&nouns)
+    ));
     Anomaly {
-        explanation: format!(
-            "Lost write: {node} acknowledged {what}, but {lost} not on its disk after a \
-             restart{PROOF}when it recovered at {at}, it lacked {}, and had no newer write",
-            list(&nouns)
-        ),
         operations: missing.iter().take(20).map(|write| write.id).collect(),
         key: Some(missing[0].key.clone()).filter(|key| same_key && !key.is_empty()),
         at_ns: Some(record.ns),
         nodes: vec![record.node],
-        ..Anomaly::default()
+        ..explanation.into()
     }
 }
 
@@ -271,7 +271,7 @@ mod tests {
             |facts| GUARANTEE.on("register", history).phases(50, 90, 120).facts(facts).judge();
         assert_eq!(judge([saved.clone(), recovery(&[0], &[])].concat()).anomalies, []);
         let late = judge([recovery(&[0], &[]), saved].concat());
-        assert!(late.anomalies[0].explanation.contains("another node after the acknowledgement"));
+        assert!(late.anomalies[0].to_string().contains("another node after the acknowledgement"));
         assert_eq!(late.observed.as_deref(), Some("0 lost"));
     }
 

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use wrack_history::duration::seconds;
+use wrack_history::extent::Census;
 use wrack_history::fact::Reported;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, SmolStr, Value};
 
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::support::words::{node, short};
 
 #[derive(Default)]
@@ -18,8 +19,6 @@ pub(super) struct AcrossNodes {
     /// The first clash of each kind. Later ones mostly have the same cause.
     two_holders: Option<Clash>,
     two_values: Option<(Clash, Value, Value)>,
-    /// The number of all clashes. Only the first of each kind is kept.
-    pub clashes: u64,
 }
 
 struct Clash {
@@ -29,13 +28,12 @@ struct Clash {
 }
 
 impl AcrossNodes {
-    pub fn observe(&mut self, record: &FactRecord) {
+    pub fn observe(&mut self, record: &FactRecord, census: &mut Census) {
         if matches!(record.fact, Fact::Crashed) {
             self.claims.retain(|_, claim| claim.node != record.node);
         }
         let mut clash = |what: &SmolStr, earlier: &FactRecord| {
-            census::note_at(record.ns);
-            self.clashes += 1;
+            census.note_at(record.ns);
             Clash { what: what.clone(), earlier: earlier.clone(), later: record.clone() }
         };
         match &record.fact {
@@ -70,24 +68,30 @@ impl AcrossNodes {
     pub fn judge(&self, judgement: &mut Judgement, nodes: &[SmolStr]) {
         let who = |record: &FactRecord| node(nodes, record.node);
         if let Some(clash @ Clash { what, earlier, later }) = &self.two_holders {
-            let explanation = format!(
-                "Two holders: {} claimed {what} at {}, while {} had held it since {}",
-                who(later),
-                seconds(later.ns),
-                who(earlier),
-                seconds(earlier.ns)
+            let explanation = Wording::new(
+                "Two holders",
+                format!(
+                    "{} claimed {what} at {}, while {} had held it since {}",
+                    who(later),
+                    seconds(later.ns),
+                    who(earlier),
+                    seconds(earlier.ns)
+                ),
             );
             clash.contradict(judgement, explanation);
         }
         if let Some((clash @ Clash { what, earlier, later }, first, second)) = &self.two_values {
-            let explanation = format!(
-                "Disagreement: {} decided on {} for {what} at {}, but {} had decided on {} at {}",
-                who(later),
-                short(second),
-                seconds(later.ns),
-                who(earlier),
-                short(first),
-                seconds(earlier.ns)
+            let explanation = Wording::new(
+                "Disagreement",
+                format!(
+                    "{} decided on {} for {what} at {}, but {} had decided on {} at {}",
+                    who(later),
+                    short(second),
+                    seconds(later.ns),
+                    who(earlier),
+                    short(first),
+                    seconds(earlier.ns)
+                ),
             );
             clash.contradict(judgement, explanation);
         }
@@ -95,11 +99,10 @@ impl AcrossNodes {
 }
 
 impl Clash {
-    fn contradict(&self, judgement: &mut Judgement, explanation: String) {
+    fn contradict(&self, judgement: &mut Judgement, explanation: Wording) {
         let mut nodes = vec![self.earlier.node, self.later.node];
         nodes.dedup();
-        let anomaly =
-            Anomaly { explanation, at_ns: Some(self.later.ns), nodes, ..Anomaly::default() };
+        let anomaly = Anomaly { at_ns: Some(self.later.ns), nodes, ..explanation.into() };
         judgement.contradict_with(anomaly, Conflict::between(&self.later, &self.earlier).mutual());
     }
 }

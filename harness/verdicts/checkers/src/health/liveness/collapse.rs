@@ -10,7 +10,7 @@ use wrack_history::{Anomaly, Conflict, Judgement};
 
 use super::reasons;
 use crate::Evidence;
-use crate::explanation::extend_headline;
+use crate::explanation::Wording;
 
 /// A shorter collapse at the end of the load may be an ordinary election.
 const SUSPICIOUS_NS: u64 = 2 * SECOND;
@@ -72,8 +72,8 @@ pub(super) fn note_earlier_start(judgement: &mut Judgement, service: &Service<'_
         && let Some(since_ns) = service.down_before_faults_ns()
     {
         let since = seconds(since_ns);
-        let note = format!("; requests had been failing since {since}, before the first fault");
-        extend_headline(&mut anomaly.explanation, &note);
+        anomaly.explanation +=
+            &format!("; requests had been failing since {since}, before the first fault");
     }
 }
 
@@ -81,17 +81,21 @@ fn anomaly(collapse: &Collapse<'_>, period: &Range<u64>, within_ns: u64) -> Anom
     // The next fault may have caused the errors of operations that ended later.
     let mut ended = collapse.failed.clone();
     ended.retain(|one| one.complete.ns < period.end);
-    Anomaly {
-        explanation: format!(
-            "Lasting outage: the service collapsed between {} and {}, while no fault was active, and {} of {} operations failed{}",
+    let explanation = Wording::new(
+        "Lasting outage",
+        format!(
+            "the service collapsed between {} and {}, while no fault was active, and {} of \
+                 {} operations failed{}",
             seconds(collapse.from_ns),
             seconds(collapse.to_ns),
             collapse.failed.len(),
             collapse.requests,
-            reasons(&ended),
+            reasons(&ended)
         ),
+    );
+    Anomaly {
         operations: collapse.failed.iter().take(5).map(|one| one.id).collect(),
         at_ns: Some(collapse.from_ns + within_ns),
-        ..Anomaly::default()
+        ..explanation.into()
     }
 }

@@ -174,7 +174,7 @@ fn a_recorded_history_contains_its_heals() {
     assert_eq!(stuck.verdict, Verdict::Invalid);
     let why = "No progress: no request sent from 1.100 s on was answered within 200ms, although \
         the faults had ended at 1.000 s. Proof: 2 requests sent";
-    assert_eq!(stuck.anomalies[0].explanation, why);
+    assert_eq!(stuck.anomalies[0].to_string(), why);
     assert_eq!(recorded("p1 enqueue k 1 1050..1060", true).verdict, Verdict::Unknown);
     let seldom = "p1 enqueue k 1 100..110
                   p1 enqueue k 2 1050..1060 fail
@@ -214,7 +214,7 @@ fn writes_that_hang_are_an_anomaly_although_reads_of_the_same_key_and_client_wor
     };
     let judgement = case(&writes_hang_from(1_700)).judge();
     assert!(
-        judgement.anomalies[0].explanation.contains("no request to write sent from 1.700 s on")
+        judgement.anomalies[0].to_string().contains("no request to write sent from 1.700 s on")
     );
     case(&writes_hang_from(1_900)).accepts();
     let long_bound = Settings::default().with("within", Setting::Duration(5_000_000_000));
@@ -233,6 +233,6 @@ fn writes_that_hang_on_one_key_are_an_anomaly() {
         )
     };
     let judgement = case(&String::from_iter((1_000..2_000).step_by(20).map(round))).judge();
-    let explanation = &judgement.anomalies[0].explanation;
+    let explanation = judgement.anomalies[0].to_string();
     assert!(explanation.contains("no request to write on k sent"), "{explanation}");
 }

@@ -5,6 +5,7 @@ use wrack_history::duration::{SECOND, format, seconds};
 use wrack_history::event::{Event, EventKind, Outage, UnansweredAttempt};
 use wrack_history::{Anomaly, Conflict, Exhibit, Judgement, Operation};
 
+use crate::explanation::Wording;
 use crate::support::anomaly::named_key;
 use crate::support::words::{count, node};
 use crate::{Evidence, phrase};
@@ -70,43 +71,49 @@ fn whole_seconds(ns: u64) -> String {
 
 fn of_outage(outage: &Outage, operation: &Operation) -> Anomaly {
     let Outage { since_ns, failed_ns, error, .. } = outage;
-    Anomaly {
-        explanation: format!(
-            "No recovery: {} kept failing from {} on, for {} without any fault: {error}",
+    let explanation = Wording::new(
+        "No recovery",
+        format!(
+            "{} kept failing from {} on, for {} without any fault: {error}",
             subject(operation),
             seconds(*since_ns),
-            whole_seconds(failed_ns - since_ns),
+            whole_seconds(failed_ns - since_ns)
         ),
+    );
+    Anomaly {
         operations: vec![operation.id],
         key: named_key(&operation.key),
         at_ns: Some(*failed_ns),
-        ..Anomaly::default()
+        ..explanation.into()
     }
 }
 
 fn of_hangs(hangs: &[(&Event, UnansweredAttempt)], evidence: &Evidence<'_>) -> Option<Anomaly> {
     let (event, attempt) = hangs.iter().min_by_key(|(_, attempt)| attempt.sent_ns)?;
     let operation = evidence.history.operation(attempt.operation)?;
-    let mut explanation = format!(
-        "Hung request: {} never answered {}, sent at {}, although its connection stayed open for \
-         {} without any fault",
-        node(evidence.nodes, event.node),
-        phrase::request(operation),
-        seconds(attempt.sent_ns),
-        whole_seconds(event.ns - attempt.sent_ns),
+    let mut explanation = Wording::new(
+        "Hung request",
+        format!(
+            "{} never answered {}, sent at {}, although its connection stayed open for {} \
+             without any fault",
+            node(evidence.nodes, event.node),
+            phrase::request(operation),
+            seconds(attempt.sent_ns),
+            whole_seconds(event.ns - attempt.sent_ns)
+        ),
     );
     if operation.is_ok() {
-        explanation += "; a retry succeeded";
+        explanation.statement += "; a retry succeeded";
     }
     if hangs.len() > 1 {
-        explanation += &format!("; at least {} hung, too", count(hangs.len() - 1, "other attempt"));
+        explanation.statement +=
+            &format!("; at least {} hung, too", count(hangs.len() - 1, "other attempt"));
     }
     Some(Anomaly {
-        explanation,
         operations: vec![operation.id],
         key: named_key(&operation.key),
         nodes: vec![event.node],
         at_ns: Some(event.ns),
-        ..Anomaly::default()
+        ..explanation.into()
     })
 }

@@ -58,7 +58,7 @@ fn check(model: &str, text: &str, expected: &[(&str, &str)]) {
         .flat_map(|judgement| {
             let kind = crate::isolation::anomalies::name_in;
             let anomalies = judgement.anomalies.iter();
-            anomalies.map(move |one| (judgement.code.to_string(), kind(&one.explanation)))
+            anomalies.map(move |one| (judgement.code.to_string(), kind(one)))
         })
         .collect();
     let found: Vec<(&str, &str)> =

@@ -111,7 +111,7 @@ proptest! {
             let judge = |level| Answer::of(&observed, &[level], &[]).judgements(&observed.transactions, &[level], &|_, _| None).remove(0);
             let judgements: Vec<_> = ALL.iter().map(|info| judge(info.level)).collect();
             for anomaly in judgements.iter().flat_map(|judgement| &judgement.anomalies) {
-                let level = violated_by(&super::anomalies::name_in(&anomaly.explanation));
+                let level = violated_by(&super::anomalies::name_in(anomaly));
                 let verdict = level.map_or(Verdict::Invalid, |level| judgements[level as usize].verdict);
                 assert_eq!(verdict, Verdict::Invalid, "{anomaly:?}\n{}", random::shown(&operations));
             }

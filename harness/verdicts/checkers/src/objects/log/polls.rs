@@ -9,7 +9,7 @@ use wrack_history::{Operation, Value};
 
 use super::terms::Terms;
 use super::{Finding, name};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::words::{done_at, short};
 
 /// A value at an offset of a log.
@@ -226,7 +226,7 @@ fn step<'a>(
         return if again {
             None
         } else {
-            finding("reordered", format!("Reordered entries: {handed}"))
+            finding("reordered", Wording::new("Reordered entries", handed))
         };
     }
     let (passed, value) = passed(reached, offset, |at| known(key, at))?;
@@ -236,10 +236,11 @@ fn step<'a>(
     let value = short(value);
     finding(
         "skipped",
-        format!(
-            "Skipped entry: process {process} skipped {value} at offset {passed} of \
-             {name}{PROOF}{handed}"
-        ),
+        Wording::new(
+            "Skipped entry",
+            format!("process {process} skipped {value} at offset {passed} of {name}"),
+        )
+        .with_proof(handed),
     )
 }
 

@@ -1,19 +1,19 @@
 //! Finds a message that a later one has overtaken.
 
+use wrack_history::extent::Census;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Conflict, Operation};
 
 use super::messages::Queue;
 use super::violations::Finding;
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::support::words::{done_at, short, within};
 
 /// The publish and the receive of one message.
 type Way<'a> = (&'a Operation, &'a Operation);
 
 impl<'a> Queue<'a> {
-    pub(super) fn reordered(&self) -> Option<Finding> {
+    pub(super) fn reordered(&self, census: &mut Census) -> Option<Finding> {
         let mut overtaken = self.overtaken();
         overtaken.order_by(|[_, (_, receive)]| receive.complete);
         // The earliest receives with an unknown outcome take the messages that were overtaken first.
@@ -23,16 +23,21 @@ impl<'a> Queue<'a> {
         };
         let proven = (0..overtaken.len()).filter(|at| !is_taken(*at, overtaken[*at][1].1));
         let proven = Vec::from_iter(proven.map(|at| overtaken[at]));
-        proven.iter().for_each(|[(_, receive), _]| census::note_at(receive.complete.ns));
+        proven.iter().for_each(|[(_, receive), _]| census.note_at(receive.complete.ns));
         let [(publish, receive), (later, earlier)] = *proven.first()?;
         let (first, second) = (short(&publish.argument), short(&later.argument));
-        let explanation = format!(
-            "Reordered messages: {first}{} was published before {second} but delivered after \
-             it{PROOF}{first} was first received at {}, and {second} at {}",
-            within(receive),
+        let explanation = Wording::new(
+            "Reordered messages",
+            format!(
+                "{first}{} was published before {second} but delivered after it",
+                within(receive)
+            ),
+        )
+        .with_proof(format!(
+            "{first} was first received at {}, and {second} at {}",
             done_at(receive),
             done_at(earlier)
-        );
+        ));
         Some(Finding::anomaly(
             explanation,
             &[receive, earlier, publish, later],

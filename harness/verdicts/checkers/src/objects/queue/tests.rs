@@ -59,7 +59,7 @@ fn judge(operations: &[Operation], settings: &Settings) -> String {
     let history = History { operations: operations.to_vec(), nemesis: Vec::new() };
     let judgement = GUARANTEE.judge(&Evidence::of_history(&history, "unordered-queue"), settings);
     let texts =
-        Vec::from_iter(judgement.anomalies.iter().map(|one| one.explanation.to_lowercase()));
+        Vec::from_iter(judgement.anomalies.iter().map(|one| one.to_string().to_lowercase()));
     told(texts.iter().map(|text| text.split(' ').next().unwrap()).collect(), judgement.verdict)
 }
 

@@ -1,11 +1,11 @@
 //! Finds messages that a queue invented, lost or duplicated.
 
+use wrack_history::extent::Census;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Conflict, Operation, Value};
 
 use super::messages::{DeliveryOutcome, Message, Queue, Receipt};
-use crate::explanation::PROOF;
-use crate::extent::census;
+use crate::explanation::Wording;
 use crate::phrase::place;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::some_ids;
@@ -20,7 +20,7 @@ pub(super) enum Finding {
 
 impl Finding {
     /// An anomaly at the end of the first operation.
-    pub fn anomaly(explanation: String, operations: &[&Operation], conflict: Conflict) -> Self {
+    pub fn anomaly(explanation: Wording, operations: &[&Operation], conflict: Conflict) -> Self {
         let first = anomaly_of(operations[0], explanation);
         let operations = some_ids(operations.iter().copied());
         Self::Anomaly(Box::new(Anomaly { operations, ..first }), Box::new(conflict))
@@ -48,7 +48,7 @@ impl<'a> Queue<'a> {
         )))
     }
 
-    pub(super) fn phantom(&self) -> Option<Finding> {
+    pub(super) fn phantom(&self, census: &mut Census) -> Option<Finding> {
         let unpublished = self.messages.iter().filter(|(_, message)| message.initial == 0);
         let early = unpublished.flat_map(|(value, Message { publishes, receipts, .. })| {
             let receives = receipts.iter().map(move |receipt| (receipt.receive, value));
@@ -56,17 +56,18 @@ impl<'a> Queue<'a> {
                 publishes.first().is_none_or(|first| receive.precedes(first))
             })
         });
-        let early = early.inspect(|(receive, _)| census::note_at(receive.complete.ns));
+        let early = early.inspect(|(receive, _)| census.note_at(receive.complete.ns));
         let (receive, value) = early.min_by_key(|(receive, _)| receive.complete)?;
         let (message, key, at) = (short(value), within(receive), done_at(receive));
-        let explanation = format!(
-            "Phantom message: {message}{key} was received at {at}, but no client had published it"
+        let explanation = Wording::new(
+            "Phantom message",
+            format!("{message}{key} was received at {at}, but no client had published it"),
         );
         Some(Finding::anomaly(explanation, &[receive], Conflict::alone(receive)))
     }
 
     /// `redelivery_ns` is the longest time for which a consumer holds a message, if that is known.
-    pub(super) fn lost(&self, redelivery_ns: Option<u64>) -> Option<Finding> {
+    pub(super) fn lost(&self, redelivery_ns: Option<u64>, census: &mut Census) -> Option<Finding> {
         let is_short = |message: &&Message| {
             message.count(DeliveryOutcome::PerhapsKept) < message.confirmed().count()
         };
@@ -102,17 +103,17 @@ impl<'a> Queue<'a> {
                  QUEUE:redelivery=30s"
             )));
         }
-        missing[takers..].iter().for_each(|(publish, _)| census::note_at(publish.complete.ns));
+        missing[takers..].iter().for_each(|(publish, _)| census.note_at(publish.complete.ns));
         Some(loss(&missing, takers, drain))
     }
 
-    pub(super) fn duplicated(&self) -> Option<Finding> {
+    pub(super) fn duplicated(&self, census: &mut Census) -> Option<Finding> {
         let (mut certain, mut doubtful) = (Vec::new(), None);
         for (value, message) in &self.messages {
             let taken = taken(message);
             let least = (message.initial + message.confirmed().count()).max(1);
             let most = (message.initial + message.publishes.len()).max(1);
-            taken.iter().skip(most).for_each(|again| census::note_at(again.complete.ns));
+            taken.iter().skip(most).for_each(|again| census.note_at(again.complete.ns));
             certain.extend(taken.get(most).map(|again| (value, [*again, taken[0]])));
             doubtful = doubtful.or(taken.get(least).map(|again| Finding::repeated(value, again)));
         }
@@ -121,8 +122,9 @@ impl<'a> Queue<'a> {
             return doubtful;
         };
         let (message, key, [again, first]) = (short(value), within(both[0]), both.map(done_at));
-        let explanation = format!(
-            "Duplicated message: {message}{key} was received at {first} and again at {again}"
+        let explanation = Wording::new(
+            "Duplicated message",
+            format!("{message}{key} was received at {first} and again at {again}"),
         );
         Some(Finding::anomaly(explanation, &both, Conflict::between(both[0], both[1])))
     }
@@ -169,10 +171,13 @@ fn loss(missing: &[(&Operation, &Message<'_>)], takers: usize, drain: &Operation
     let empty = done_at(drain);
     let others = missing[1..].iter().map(|(publish, _)| *publish);
     Finding::anomaly(
-        format!(
-            "Lost message: the publish of {message}{key} was acknowledged, but {how}{PROOF}it was \
-             acknowledged at {at}, and the queue was empty at {empty}; {all}"
-        ),
+        Wording::new(
+            "Lost message",
+            format!("the publish of {message}{key} was acknowledged, but {how}"),
+        )
+        .with_proof(format!(
+            "it was acknowledged at {at}, and the queue was empty at {empty}; {all}"
+        )),
         &[first, drain].into_iter().chain(others).collect::<Vec<_>>(),
         Conflict::between(drain, first),
     )

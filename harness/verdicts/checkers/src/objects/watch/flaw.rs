@@ -5,7 +5,7 @@ use wrack_history::event::{Notice, Reported};
 use wrack_history::{Anomaly, Conflict, Operation, SmolStr};
 
 use super::feed::{Arrival, Feed};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::{call, place, request};
 use crate::support::anomaly::named_key;
 use crate::support::tally::some_ids;
@@ -58,17 +58,13 @@ impl<'a> Flaw<'a> {
             }
             None => format!("waited on an open stream from {member} until {at}"),
         };
+        let statement = format!("watcher {} {what}, {}", feed.subscription.watcher, self.why());
+        let explanation = Wording::new(self.kind(), statement).with_proof(self.proof());
         Anomaly {
-            explanation: format!(
-                "{}: watcher {} {what}, {}",
-                self.kind(),
-                feed.subscription.watcher,
-                self.why()
-            ),
             operations: some_ids(operations),
             key: named_key(feed.key),
             at_ns: Some(ns),
-            ..Anomaly::default()
+            ..explanation.into()
         }
     }
 
@@ -107,6 +103,12 @@ impl<'a> Flaw<'a> {
         }
     }
 
+    fn proof(self) -> String {
+        let Self::Skipped { change, later } = self else { return String::new() };
+        let (at, later) = (done_at(change), call(later.change));
+        format!("that change was acknowledged at {at}, before {later} began")
+    }
+
     fn why(self) -> String {
         match self {
             Self::Unwritten(_) => "which no client had written".into(),
@@ -123,13 +125,9 @@ impl<'a> Flaw<'a> {
                 "after {}, but watcher {by} received them in the opposite order",
                 told(&early.notice.change)
             ),
-            Self::Skipped { change, later } => format!(
-                "but no event for the earlier {}{PROOF}that change was acknowledged at {}, before \
-                 {} began",
-                call(change),
-                done_at(change),
-                call(later.change)
-            ),
+            Self::Skipped { change, .. } => {
+                format!("but no event for the earlier {}", call(change))
+            }
             Self::Undeleted { value, .. } => {
                 format!("although no client had deleted it since {}", call(value.change))
             }

@@ -3,7 +3,7 @@
 use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, FactRecord, NodeIndex, SmolStr};
 
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::words::node;
 
 /// A violated property, with the nodes, terms and indices that prove it.
@@ -119,26 +119,28 @@ impl Property {
         }
     }
 
-    fn words(&self, names: &[SmolStr]) -> String {
+    fn words(&self, names: &[SmolStr]) -> Wording {
         let name = |index: NodeIndex| node(names, index);
         match *self {
-            Self::TwoVotes { node, term, candidates: [first, second] } => format!(
-                "Double vote: {} voted for both {} and {} in term {term}",
-                name(node),
-                name(first),
-                name(second)
-            ),
-            Self::ElectionSafety { leaders: [first, second], term } => {
+            Self::TwoVotes { node, term, candidates: [first, second] } => Wording::new(
+                "Double vote",
                 format!(
-                    "Two leaders: {} and {} were both elected in term {term}",
+                    "{} voted for both {} and {} in term {term}",
+                    name(node),
                     name(first),
                     name(second)
-                )
-            }
-            Self::LeaderAppendOnly { node, term, index } => format!(
-                "Leader rewrote its log: {} truncated its own log at index {index} while leading \
-                 term {term}",
-                name(node)
+                ),
+            ),
+            Self::ElectionSafety { leaders: [first, second], term } => Wording::new(
+                "Two leaders",
+                format!("{} and {} were both elected in term {term}", name(first), name(second)),
+            ),
+            Self::LeaderAppendOnly { node, term, index } => Wording::new(
+                "Leader rewrote its log",
+                format!(
+                    "{} truncated its own log at index {index} while leading term {term}",
+                    name(node)
+                ),
             ),
             Self::LogMatching { nodes: [first, second], index, term, entry_itself } => {
                 let what = match entry_itself {
@@ -146,54 +148,71 @@ impl Property {
                     false => "have logs that differ before the same entry",
                 };
                 let (first, second) = (name(first), name(second));
-                format!(
-                    "Logs diverged: {first} and {second} {what} at index {index} of term {term}"
+                Wording::new(
+                    "Logs diverged",
+                    format!("{first} and {second} {what} at index {index} of term {term}"),
                 )
             }
-            Self::LeaderCompleteness { leader, term, index, committed_in, committer } => format!(
-                "Leader missing a committed entry: {} won term {term} without entry {index}, \
-                 which {} had committed in term {committed_in}",
-                name(leader),
-                name(committer),
+            Self::LeaderCompleteness { leader, term, index, committed_in, committer } => {
+                Wording::new(
+                    "Leader missing a committed entry",
+                    format!(
+                        "{} won term {term} without entry {index}, which {} had committed in term \
+                     {committed_in}",
+                        name(leader),
+                        name(committer)
+                    ),
+                )
+            }
+            Self::CommittedTwice { nodes: [first, second], index } => Wording::new(
+                "Conflicting commits",
+                format!(
+                    "{} and {} committed different entries at or before index {index}",
+                    name(first),
+                    name(second)
+                ),
             ),
-            Self::CommittedTwice { nodes: [first, second], index } => format!(
-                "Conflicting commits: {} and {} committed different entries at or before index \
-                 {index}",
-                name(first),
-                name(second),
+            Self::CommittedRemoved { node, index, committer } => Wording::new(
+                "Committed entry removed",
+                format!(
+                    "{} dropped entry {index} from its log after {} had committed it",
+                    name(node),
+                    name(committer)
+                ),
             ),
-            Self::CommittedRemoved { node, index, committer } => format!(
-                "Committed entry removed: {} dropped entry {index} from its log after {} had \
-                 committed it",
-                name(node),
-                name(committer),
+            Self::OldTermCommitted { leader, term, index, of_term } => Wording::new(
+                "Unsafe commit",
+                format!(
+                    "leader {} committed entry {index} from the older term {of_term} before \
+                     committing any entry from its own term {term}",
+                    name(leader)
+                ),
             ),
-            Self::OldTermCommitted { leader, term, index, of_term } => format!(
-                "Unsafe commit: leader {} committed entry {index} from the older term {of_term} \
-                 before committing any entry from its own term {term}",
-                name(leader),
+            Self::TwoMajorities { nodes: [first, second] } => Wording::new(
+                "Disjoint majorities",
+                format!(
+                    "{} and {} had member lists so different that both could have been elected",
+                    name(first),
+                    name(second)
+                ),
             ),
-            Self::TwoMajorities { nodes: [first, second] } => format!(
-                "Disjoint majorities: {} and {} had member lists so different that both could \
-                 have been elected",
-                name(first),
-                name(second),
-            ),
-            Self::LeaseOutlived { leaders: [first, second], terms: [term, later] } => format!(
-                "Stale lease: {} served a read under its lease from term {term} after {} had been \
-                 elected in term {later}",
-                name(first),
-                name(second),
+            Self::LeaseOutlived { leaders: [first, second], terms: [term, later] } => Wording::new(
+                "Stale lease",
+                format!(
+                    "{} served a read under its lease from term {term} after {} had been \
+                     elected in term {later}",
+                    name(first),
+                    name(second)
+                ),
             ),
             Self::StateMachineSafety { nodes: [first, second], index, states } => {
                 let what = match states {
                     true => "have different snapshots of the state",
                     false => "applied different entries",
                 };
-                format!(
-                    "State machines diverged: {} and {} {what} at index {index}",
-                    name(first),
-                    name(second)
+                Wording::new(
+                    "State machines diverged",
+                    format!("{} and {} {what} at index {index}", name(first), name(second)),
                 )
             }
         }
@@ -206,14 +225,9 @@ impl Violation {
         let (words, section) = (self.property.words(names), self.property.section());
         let mut nodes = self.property.nodes();
         nodes.dedup();
-        Anomaly {
-            explanation: format!(
-                "{words}{PROOF}at {}, this broke a rule of Raft: {section}",
-                seconds(self.record.ns)
-            ),
-            at_ns: Some(self.record.ns),
-            nodes,
-            ..Anomaly::default()
-        }
+        let at = seconds(self.record.ns);
+        let explanation =
+            words.with_proof(format!("at {at}, this broke a rule of Raft: {section}"));
+        Anomaly { at_ns: Some(self.record.ns), nodes, ..explanation.into() }
     }
 }

@@ -148,7 +148,7 @@ fn a_consumer_lacks_a_change_until_its_effect() {
         4_000 * MILLISECOND
     );
     assert_eq!(
-        case(Some(4_010), 3_000).anomalies[0].explanation,
+        case(Some(4_010), 3_000).anomalies[0].to_string(),
         "Consumer lag: add(7) on k was acknowledged at 0.010 s, but n3 did not process it until 4 \
          s later (limit 3s)"
     );

@@ -263,7 +263,7 @@ fn each_broken_promise_of_a_watch_is_named() {
     let check = |responses: &str, expected: &str| {
         let text = format!("{requests}\n p2 watch - [a,true,2] 9..9 {responses}");
         let judgement = crate::support::story::linearizability(history(&text).operations, "etcd");
-        let found = judgement.anomalies.first().map_or("", |anomaly| &anomaly.explanation);
+        let found = judgement.anomalies.first().map(ToString::to_string).unwrap_or_default();
         let start = "Broken watch: the watch of the prefix \"a\" from revision 2, last answered \
             at 0.009 s, is not ";
         assert_eq!(found.trim_start_matches(start), expected);

@@ -6,7 +6,7 @@ use wrack_guarantees::sequential::bank::as_pairs;
 use wrack_history::{Conflict, Operation, Value};
 
 use super::{Explainer, Explanation, explanation};
-use crate::explanation::wrong_total;
+use crate::explanation::{Wording, wrong_total};
 use crate::support::words::{count, done_at};
 
 /// The number of accounts whose wrong balance the text mentions.
@@ -35,11 +35,11 @@ impl<'a> Explainer<'a> {
     /// impossible balances.
     fn since_a_read(&self, mut told: Explanation<'a>) -> Explanation<'a> {
         if let Some(read) = self.since {
-            told.proof = format!(
+            told.text.proof = format!(
                 "starting from the balances that {} found at {}, {}",
                 self.the_read(read),
                 done_at(self.full(read)),
-                told.proof
+                told.text.proof
             );
             told.operations.push(self.full(read));
         }
@@ -47,11 +47,12 @@ impl<'a> Explainer<'a> {
         if let (Some((read, found)), None) = (reads.next(), reads.next()) {
             let wrong: Vec<String> = self.impossible(&found).take(BALANCES_MAX).collect();
             if let Some(first) = wrong.first() {
-                told.text = format!("Wrong balance: {} {first}", self.the_read(read));
+                told.text.kind = "Wrong balance".into();
+                told.text.statement = format!("{} {first}", self.the_read(read));
                 told.conflict = Conflict::alone(read);
             }
             for balance in wrong.iter().skip(1) {
-                told.proof += &format!("; it also {balance}");
+                told.text.proof += &format!("; it also {balance}");
             }
         }
         told
@@ -95,10 +96,13 @@ impl<'a> Explainer<'a> {
     fn overdrawn(&self) -> Option<Explanation<'a>> {
         self.statements().find_map(|(read, found)| {
             let (account, balance) = found.iter().find(|(_, balance)| *balance < 0)?;
-            let text = format!(
-                "Overdrawn account: {} found {balance} in account {account}, but no transfer may \
-                 overdraw an account",
-                self.the_read(read),
+            let text = Wording::new(
+                "Overdrawn account",
+                format!(
+                    "{} found {balance} in account {account}, but no transfer may overdraw an \
+                     account",
+                    self.the_read(read)
+                ),
             );
             explanation(text, Conflict::alone(read), [read])
         })
@@ -118,10 +122,10 @@ impl<'a> Explainer<'a> {
             if sum == total || !accounts.is_subset(&seen) || seen.len() < found.len() {
                 return None;
             }
-            let text = format!(
-                "{}: {} found {sum} across all accounts instead of {total}",
+            let read_name = self.the_read(read);
+            let text = Wording::new(
                 wrong_total(sum, total),
-                self.the_read(read),
+                format!("{read_name} found {sum} across all accounts instead of {total}"),
             );
             explanation(text, Conflict::alone(read), [read])
         })
@@ -133,7 +137,7 @@ impl<'a> Explainer<'a> {
         let others = self.small.len() - told.operations.len();
         if others > 0 {
             let others = count(others, noun);
-            told.proof = format!("whether or not {others} took effect, {}", told.proof);
+            told.text.proof = format!("whether or not {others} took effect, {}", told.text.proof);
         }
         told
     }

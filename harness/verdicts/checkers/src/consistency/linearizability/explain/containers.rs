@@ -5,7 +5,7 @@ use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
 use crate::consistency::linearizability::containers::{is_insertion, is_removal};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::words::{done_at, list, within};
 
 /// A value of the small part, with its only insertion and its only known removal.
@@ -82,7 +82,10 @@ impl<'a> Explainer<'a> {
                     None => format!("no client inserted {value}"),
                     Some(one) => self.failed_or_late(one),
                 };
-                let text = format!("Unexpected element: {}, but {why}", self.sentence(removal));
+                let text = Wording::new(
+                    "Unexpected element",
+                    format!("{}, but {why}", self.sentence(removal)),
+                );
                 explanation(
                     text,
                     Conflict::new(removal, insertion),
@@ -108,13 +111,16 @@ impl<'a> Explainer<'a> {
             }
             _ => return None,
         };
-        let text = format!(
-            "Duplicate delivery: {value}{} was returned to process {} and again to process \
-             {}{PROOF}{whence}",
-            within(one),
-            one.process,
-            other.process,
-        );
+        let text = Wording::new(
+            "Duplicate delivery",
+            format!(
+                "{value}{} was returned to process {} and again to process {}",
+                within(one),
+                one.process,
+                other.process
+            ),
+        )
+        .with_proof(whence);
         explanation(
             text,
             Conflict::of_rivals(one, other),
@@ -142,19 +148,22 @@ impl<'a> Explainer<'a> {
         }
         let cover = cover(stays, (during.invoke.index, during.complete.index))?;
         let text = match cover.as_slice() {
-            [stay] => format!(
-                "Skipped element: {}, but {}, and {}",
-                self.sentence(during),
-                self.was_put_in_before(stay),
-                self.was_not_removed_before(stay),
+            [stay] => Wording::new(
+                "Skipped element",
+                format!(
+                    "{}, but {}, and {}",
+                    self.sentence(during),
+                    self.was_put_in_before(stay),
+                    self.was_not_removed_before(stay)
+                ),
             ),
             stays => {
                 let spans: Vec<String> = stays.iter().map(|stay| self.presence(stay)).collect();
-                format!(
-                    "Skipped element: {}, but {what} was present the whole time{PROOF}{}",
-                    self.sentence(during),
-                    list(&spans),
+                Wording::new(
+                    "Skipped element",
+                    format!("{}, but {what} was present the whole time", self.sentence(during)),
                 )
+                .with_proof(list(&spans))
             }
         };
         let operations = cover.iter().flat_map(Stay::operations);

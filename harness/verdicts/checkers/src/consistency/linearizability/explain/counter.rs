@@ -8,7 +8,7 @@ use wrack_history::sort::OrderBy;
 use wrack_history::{Conflict, Operation, Outcome};
 
 use super::{Explainer, Explanation, explanation};
-use crate::explanation::{PROOF, wrong_counter};
+use crate::explanation::{Wording, wrong_counter};
 use crate::support::words::{count, done_at};
 
 /// The maximum number of operations that are compared with all others.
@@ -64,11 +64,14 @@ impl<'a> Explainer<'a> {
         let mut bases = BTreeMap::<i64, Learned<'a>>::new();
         self.learned().filter(|add| add.base < add.sum).find_map(|b| {
             let a = bases.insert(b.base, b)?;
-            let text = format!(
-                "Lost update: {} and {}, so both started from {}",
-                self.sentence(a.operation),
-                self.sentence(b.operation),
-                a.base,
+            let text = Wording::new(
+                "Lost update",
+                format!(
+                    "{} and {}, so both started from {}",
+                    self.sentence(a.operation),
+                    self.sentence(b.operation),
+                    a.base
+                ),
             );
             explanation(
                 text,
@@ -93,13 +96,15 @@ impl<'a> Explainer<'a> {
             };
             let (sum, adds) = bound;
             let kind = wrong_counter(added, sum);
-            let text = format!(
-                "{kind}: {}, but the result should have been at {side} {}{PROOF}{} totalling \
-                 {sum} {words}",
-                self.sentence(own),
-                first.saturating_add(sum).saturating_add(learned.sum - learned.base),
-                count(adds, "increment"),
-            );
+            let text = Wording::new(
+                kind,
+                format!(
+                    "{}, but the result should have been at {side} {}",
+                    self.sentence(own),
+                    first.saturating_add(sum).saturating_add(learned.sum - learned.base)
+                ),
+            )
+            .with_proof(format!("{} totalling {sum} {words}", count(adds, "increment")));
             explanation(text, self.wrong_sum(learned, added < sum), [own])
         })
     }
@@ -123,13 +128,18 @@ impl<'a> Explainer<'a> {
                 return None;
             }
             let kind = wrong_counter(learned.base, most);
-            let text = format!(
-                "{kind}: {}, although the counter was between {least} and {most}{PROOF}the \
-                 result implies a value of {}, but the completed adds total {before}, and those \
-                 in flight cannot make up the difference",
-                self.sentence(own),
-                learned.base,
-            );
+            let text = Wording::new(
+                kind,
+                format!(
+                    "{}, although the counter was between {least} and {most}",
+                    self.sentence(own)
+                ),
+            )
+            .with_proof(format!(
+                "the result implies a value of {}, but the completed adds total {before}, \
+                     and those in flight cannot make up the difference",
+                learned.base
+            ));
             explanation(text, self.wrong_sum(learned, learned.base < least), [own])
         })
     }
@@ -162,14 +172,19 @@ impl<'a> Explainer<'a> {
             };
             let earlier = learned.iter().find(higher)?;
             let full = self.full(earlier.operation);
-            let text = format!(
-                "Counter went backwards: {} after process {} had already seen {}{PROOF}that was \
-                 at {}, and no operation decreases the counter",
-                self.sentence(later.operation),
-                full.process,
-                earlier.sum,
-                done_at(full),
-            );
+            let text = Wording::new(
+                "Counter went backwards",
+                format!(
+                    "{} after process {} had already seen {}",
+                    self.sentence(later.operation),
+                    full.process,
+                    earlier.sum
+                ),
+            )
+            .with_proof(format!(
+                "that was at {}, and no operation decreases the counter",
+                done_at(full)
+            ));
             explanation(
                 text,
                 Conflict::between(later.operation, earlier.operation),
@@ -183,7 +198,8 @@ impl<'a> Explainer<'a> {
         let mut told = self.list_of(self.learned().map(|learned| learned.operation));
         let others = self.small.len() - told.operations.len();
         if others > 0 {
-            told.proof = format!("together with {}, {}", count(others, "other add"), told.proof);
+            told.text.proof =
+                format!("together with {}, {}", count(others, "other add"), told.text.proof);
         }
         told
     }

@@ -3,6 +3,7 @@
 use wrack_guarantees::sequential::etcd::broken_watch;
 
 use super::{Explainer, Explanation, explanation};
+use crate::explanation::Wording;
 use crate::support::anomaly::conflict_among;
 
 impl<'a> Explainer<'a> {
@@ -11,7 +12,7 @@ impl<'a> Explainer<'a> {
         let operations =
             Vec::from_iter(broken.operations.into_iter().map(|position| self.whole[position]));
         explanation(
-            format!("Broken watch: {}", broken.words),
+            Wording::new("Broken watch", broken.words),
             conflict_among(&operations),
             operations,
         )

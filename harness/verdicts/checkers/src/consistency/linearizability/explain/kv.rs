@@ -3,7 +3,7 @@
 use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 
 impl<'a> Explainer<'a> {
     pub(super) fn kv(&self) -> Option<Explanation<'a>> {
@@ -60,7 +60,7 @@ impl<'a> Explainer<'a> {
             Some(failed) => format!("but {} had failed", self.noun(failed)),
             None => "which no combination of writes and appends produces".to_owned(),
         };
-        let text = format!("Unwritten value: {}, {why}", self.sentence(read));
+        let text = Wording::new("Unwritten value", format!("{}, {why}", self.sentence(read)));
         explanation(
             text,
             Conflict::new(read, failed.copied()),
@@ -78,10 +78,9 @@ impl<'a> Explainer<'a> {
                 read.precedes(change) && found.contains(text) && !is_told_before(text)
             };
             let (change, _) = self.changes().find(later)?;
-            let text = format!(
-                "Read from the future: {}, but {}",
-                self.sentence(read),
-                self.failed_or_late(change)
+            let text = Wording::new(
+                "Read from the future",
+                format!("{}, but {}", self.sentence(read), self.failed_or_late(change)),
             );
             explanation(text, Conflict::between(read, change), [read, change])
         })
@@ -96,11 +95,13 @@ impl<'a> Explainer<'a> {
             let (other, _) = self.texts().find(|(other, others)| {
                 other.id != one.id && !found.starts_with(others) && !others.starts_with(found)
             })?;
-            let text = format!(
-                "Conflicting reads: {}, but {}{PROOF}neither value is a prefix of the other, and \
-                 nothing overwrote the key in between",
-                self.sentence(one),
-                self.sentence(other),
+            let text = Wording::new(
+                "Conflicting reads",
+                format!("{}, but {}", self.sentence(one), self.sentence(other)),
+            )
+            .with_proof(
+                "neither value is a prefix of the other, and nothing overwrote the key in \
+                     between",
             );
             explanation(
                 text,
@@ -156,12 +157,15 @@ impl<'a> Explainer<'a> {
                 let later = place(first).zip(place(second)).is_some_and(|(a, b)| b < a);
                 appends(first) && later && first.precedes(second)
             })?;
-            let text = format!(
-                "Wrong order: {} found {} before {}, but {}",
-                self.the_read(read),
-                second.argument,
-                first.argument,
-                self.completed_before(first, second),
+            let text = Wording::new(
+                "Wrong order",
+                format!(
+                    "{} found {} before {}, but {}",
+                    self.the_read(read),
+                    second.argument,
+                    first.argument,
+                    self.completed_before(first, second)
+                ),
             );
             explanation(text, Conflict::between(read, first), [first, second, read])
         })

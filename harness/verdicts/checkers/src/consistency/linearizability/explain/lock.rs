@@ -6,7 +6,7 @@ use wrack_history::duration::{format, seconds};
 use wrack_history::{Conflict, Operation};
 
 use super::{COMPARED_MAX, Explainer, Explanation, explanation};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::words::{done_at, of};
 
 impl<'a> Explainer<'a> {
@@ -18,7 +18,7 @@ impl<'a> Explainer<'a> {
         self.token_goes_back(&lock).or_else(|| self.held_twice(&lock)).or_else(|| {
             let mut told = self.certain_only("other operation");
             if let Some(ttl_ns) = lock.ttl_ns() {
-                told.proof += &format!("; the lock lasts {} after each grant", format(ttl_ns));
+                told.text.proof += &format!("; the lock lasts {} after each grant", format(ttl_ns));
             }
             Some(told)
         })
@@ -40,19 +40,24 @@ impl<'a> Explainer<'a> {
             Some((*tokens[..place].iter().find(contradicts)?, *later))
         })?;
         let text = if first == second {
-            format!(
-                "Duplicate fencing token: process {} and process {} both received token {first}{}",
-                a.process,
-                b.process,
-                of(b)
+            Wording::new(
+                "Duplicate fencing token",
+                format!(
+                    "process {} and process {} both received token {first}{}",
+                    a.process,
+                    b.process,
+                    of(b)
+                ),
             )
         } else {
-            format!(
-                "Fencing token went backwards: process {} received token {second}{} after process \
-                 {} had received {first}",
-                b.process,
-                of(b),
-                a.process
+            Wording::new(
+                "Fencing token went backwards",
+                format!(
+                    "process {} received token {second}{} after process {} had received {first}",
+                    b.process,
+                    of(b),
+                    a.process
+                ),
             )
         };
         explanation(text, Conflict::of_rivals(a, b), [a, b])
@@ -85,16 +90,21 @@ impl<'a> Explainer<'a> {
             Some(until_ns) => format!("and it did not expire before {}", seconds(until_ns)),
             None => "and had not released it".to_owned(),
         };
-        let text = format!(
-            "Two lock holders: process {} acquired the lock{} at {} while process {} still held \
-             it{PROOF}the holder had {} it at {}, {end}",
-            second.process,
-            of(second),
-            done_at(second),
-            last.process,
+        let text = Wording::new(
+            "Two lock holders",
+            format!(
+                "process {} acquired the lock{} at {} while process {} still held it",
+                second.process,
+                of(second),
+                done_at(second),
+                last.process
+            ),
+        )
+        .with_proof(format!(
+            "the holder had {} it at {}, {end}",
             if last.function == "extend" { "extended" } else { "acquired" },
-            done_at(last),
-        );
+            done_at(last)
+        ));
         explanation(text, Conflict::between(*second, last), certain)
     }
 }

@@ -3,6 +3,7 @@
 use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
+use crate::explanation::Wording;
 
 impl<'a> Explainer<'a> {
     /// `offsets`: whether appends return the offsets of their entries.
@@ -40,7 +41,10 @@ impl<'a> Explainer<'a> {
         };
         let (a, b) =
             self.pairs().find(|(a, b)| told_one(a) && told_one(b) && a.result == b.result)?;
-        let text = format!("Offset assigned twice: {}, and {}", self.sentence(a), self.sentence(b));
+        let text = Wording::new(
+            "Offset assigned twice",
+            format!("{}, and {}", self.sentence(a), self.sentence(b)),
+        );
         explanation(text, Conflict::of_rivals(a, b), [a, b])
     }
 
@@ -54,7 +58,10 @@ impl<'a> Explainer<'a> {
                 Some(append) => format!("but {} had failed", self.noun(append)),
                 None => "but no client appended it".to_owned(),
             };
-            let text = format!("Unwritten value: {} found {entry}, {why}", self.the_read(read));
+            let text = Wording::new(
+                "Unwritten value",
+                format!("{} found {entry}, {why}", self.the_read(read)),
+            );
             explanation(text, Conflict::new(read, failed), [read].into_iter().chain(failed))
         })
     }
@@ -70,8 +77,10 @@ impl<'a> Explainer<'a> {
             };
             let append = self.appends().find(late)?;
             let (entry, why) = (&append.argument, self.failed_or_late(append));
-            let text =
-                format!("Read from the future: {} found {entry}, but {why}", self.the_read(read));
+            let text = Wording::new(
+                "Read from the future",
+                format!("{} found {entry}, but {why}", self.the_read(read)),
+            );
             explanation(text, Conflict::between(read, append), [read, append])
         })
     }
@@ -83,11 +92,13 @@ impl<'a> Explainer<'a> {
             })?;
             let (position, (entry, rival)) =
                 found.iter().zip(others).enumerate().find(|(_, (entry, rival))| entry != rival)?;
-            let text = format!(
-                "Conflicting reads: {} found {entry} at position {position}, but process {} found \
-                 {rival} there",
-                self.the_read(one),
-                other.process
+            let text = Wording::new(
+                "Conflicting reads",
+                format!(
+                    "{} found {entry} at position {position}, but process {} found {rival} there",
+                    self.the_read(one),
+                    other.process
+                ),
             );
             explanation(text, Conflict::of_rivals(one, other), [one, other])
         })
@@ -135,13 +146,16 @@ impl<'a> Explainer<'a> {
                 };
                 both && wrong && first.precedes(second)
             })?;
-            let text = format!(
-                "Wrong order: {} found {} {} {}, but {}",
-                self.the_read(read),
-                second.argument,
-                if place(first).is_some() { "before" } else { "without" },
-                first.argument,
-                self.completed_before(first, second),
+            let text = Wording::new(
+                "Wrong order",
+                format!(
+                    "{} found {} {} {}, but {}",
+                    self.the_read(read),
+                    second.argument,
+                    if place(first).is_some() { "before" } else { "without" },
+                    first.argument,
+                    self.completed_before(first, second)
+                ),
             );
             explanation(text, Conflict::between(read, first), [first, second, read])
         })

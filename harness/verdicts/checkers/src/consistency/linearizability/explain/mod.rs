@@ -32,7 +32,7 @@ use super::call::Answer;
 use super::counterexample::counterexample;
 use super::decide;
 use super::shrink::{self, Small};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::call;
 use crate::support::anomaly::{conflict_among, named_key};
 use crate::support::applied::AppliedOrder;
@@ -75,16 +75,16 @@ pub(super) fn explain(
         "unordered-queue" => explainer.container(),
         _ => None,
     };
-    let Explanation { text, proof, operations, conflict, at_ns } =
+    let Explanation { text, operations, conflict, at_ns } =
         told.unwrap_or_else(|| explainer.list(*specification));
     let at = operations.iter().filter(|operation| operation.is_ok());
+
     let anomaly = Anomaly {
-        explanation: if proof.is_empty() { text } else { format!("{text}{PROOF}{proof}") },
         at_ns: at_ns.or(at.map(|operation| operation.complete.ns).max()),
         key: named_key(&whole[0].key),
         operations: ids(&operations),
         counterexample: counterexample(*specification, small, whole),
-        ..Anomaly::default()
+        ..text.into()
     };
     (anomaly, conflict)
 }
@@ -103,9 +103,7 @@ fn ids(operations: &[&Operation]) -> Vec<u64> {
 
 /// A headline with its proof, and the operations that they mention.
 struct Explanation<'a> {
-    text: String,
-    /// Empty if the headline and the counterexample say it all.
-    proof: String,
+    text: Wording,
     operations: Vec<&'a Operation>,
     conflict: Conflict,
     /// The time of the wrong result, if other operations of the proof can end later.
@@ -113,12 +111,12 @@ struct Explanation<'a> {
 }
 
 fn explanation<'a>(
-    text: String,
+    text: Wording,
     conflict: Conflict,
     operations: impl IntoIterator<Item = &'a Operation>,
 ) -> Option<Explanation<'a>> {
     let operations = operations.into_iter().collect();
-    Some(Explanation { text, proof: String::new(), operations, conflict, at_ns: None })
+    Some(Explanation { text, operations, conflict, at_ns: None })
 }
 
 struct Explainer<'a> {
@@ -174,20 +172,26 @@ impl<'a> Explainer<'a> {
     }
 
     /// A read lacks something that a completed change had added.
-    fn missed(&self, read: &Operation, what: impl Display, change: &Operation) -> String {
-        format!(
-            "Stale read: {} did not find {what}, although {}",
-            self.the_read(read),
-            self.completed(change)
+    fn missed(&self, read: &Operation, what: impl Display, change: &Operation) -> Wording {
+        Wording::new(
+            "Stale read",
+            format!(
+                "{} did not find {what}, although {}",
+                self.the_read(read),
+                self.completed(change)
+            ),
         )
     }
 
     /// A read lacks something that an earlier one had found.
-    fn lost(&self, read: &Operation, what: impl Display, earlier: &Operation) -> String {
-        format!(
-            "Stale read: {} did not find {what}, although process {} had already seen it",
-            self.the_read(read),
-            earlier.process
+    fn lost(&self, read: &Operation, what: impl Display, earlier: &Operation) -> Wording {
+        Wording::new(
+            "Stale read",
+            format!(
+                "{} did not find {what}, although process {} had already seen it",
+                self.the_read(read),
+                earlier.process
+            ),
         )
     }
 
@@ -251,17 +255,18 @@ impl<'a> Explainer<'a> {
             operations => format!("these {operations} operations"),
         };
         let text = match last {
-            Some(last) => format!(
-                "Not linearizable: {}, which no order of the operations can explain",
-                sentence(last)
+            Some(last) => Wording::new(
+                "Not linearizable",
+                format!("{}, which no order of the operations can explain", sentence(last)),
             ),
-            None => {
-                "Not linearizable: no order of the operations explains their results".to_owned()
-            }
+            None => Wording::new(
+                "Not linearizable",
+                "no order of the operations explains their results",
+            ),
         };
         Explanation {
-            text,
-            proof: format!("no order of {these} is legal: {}{more}", lines.join("; ")),
+            text: text
+                .with_proof(format!("no order of {these} is legal: {}{more}", lines.join("; "))),
             conflict: last.map_or_else(|| conflict_among(&full), |last| conflict_at(last, &full)),
             operations: shown,
             at_ns: illegal.map(|one| one.complete.ns),

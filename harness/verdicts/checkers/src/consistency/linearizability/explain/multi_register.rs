@@ -3,6 +3,7 @@
 use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
+use crate::explanation::Wording;
 use crate::support::words::{done_at, within};
 
 impl<'a> Explainer<'a> {
@@ -11,12 +12,15 @@ impl<'a> Explainer<'a> {
             let (register, value) = accesses(read, "read")
                 .find(|(register, value)| self.is_from_nowhere(register, value))?;
             let full = self.full(read);
-            let text = format!(
-                "Unwritten value: process {} read {register} = {value}{} at {}, but no client \
-                 wrote {value} there",
-                full.process,
-                within(full),
-                done_at(full),
+            let text = Wording::new(
+                "Unwritten value",
+                format!(
+                    "process {} read {register} = {value}{} at {}, but no client wrote {value} \
+                     there",
+                    full.process,
+                    within(full),
+                    done_at(full)
+                ),
             );
             explanation(text, Conflict::alone(read), [read])
         })

@@ -5,7 +5,7 @@ use wrack_history::duration::seconds;
 use wrack_history::{Conflict, Outcome};
 
 use super::{Explainer, Explanation, explanation};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::words::{count, of};
 
 impl<'a> Explainer<'a> {
@@ -40,17 +40,17 @@ impl<'a> Explainer<'a> {
             certain().filter(|other| other.id != last.id).max_by_key(|other| other.complete);
         let has_refused = self.whole.iter().any(|one| one.function == other && is_refused(one));
         let not_refused = if has_refused { " and not refused" } else { "" };
-        let text = format!(
-            "{title}: one {kind}{} succeeded while {state}{PROOF}from {} on, when the mutex{} was \
-             {}, {} had completed by {}, but only {} had been invoked{not_refused}",
-            of(last),
-            seconds(self.small[0].invoke.ns),
-            of(last),
-            if held { "held" } else { "free" },
-            count(done, kind),
-            seconds(end.ns),
-            count(possible, other),
-        );
+        let text = Wording::new(title, format!("one {kind}{} succeeded while {state}", of(last)))
+            .with_proof(format!(
+                "from {} on, when the mutex{} was {}, {} had completed by {}, but only {} had \
+                 been invoked{not_refused}",
+                seconds(self.small[0].invoke.ns),
+                of(last),
+                if held { "held" } else { "free" },
+                count(done, kind),
+                seconds(end.ns),
+                count(possible, other)
+            ));
         explanation(text, Conflict::new(last, previous).mutual(), certain())
     }
 }

@@ -10,6 +10,7 @@ use super::super::call::{Answer, Call, calls};
 use super::super::decide;
 use super::super::shrink::{STATES_MAX, in_doubt};
 use super::{Explainer, Explanation, OPERATIONS_MAX, conflict_at};
+use crate::explanation::Wording;
 use crate::phrase::is_read;
 use crate::support::words::{count, sentence, short};
 
@@ -73,8 +74,11 @@ impl<'a> Explainer<'a> {
         let shown = alternatives(states.iter().map(|state| clipped(model.show(state))));
         let operations = self.around(failing);
         Some(Explanation {
-            text: format!("Not linearizable: {}{result}, {expected}", sentence(failing)),
-            proof: format!("{after}the model's state is {shown}"),
+            text: Wording::new(
+                "Not linearizable",
+                format!("{}{result}, {expected}", sentence(failing)),
+            )
+            .with_proof(format!("{after}the model's state is {shown}")),
             conflict: conflict_at(failing, &operations),
             operations,
             at_ns: Some(failing.complete.ns),

@@ -4,7 +4,7 @@ use wrack_history::Conflict;
 
 use super::containers::Stay;
 use super::{Explainer, Explanation, explanation};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 
 impl<'a> Explainer<'a> {
     pub(super) fn queue(&self) -> Option<Explanation<'a>> {
@@ -28,13 +28,15 @@ impl<'a> Explainer<'a> {
             }
             None => format!("and no client removed {}", first.value),
         };
-        let text = format!(
-            "Wrong order: {} while {} was still ahead of it in the queue{PROOF}{went_in}, but {} \
-             was removed {came_out}",
-            self.sentence(removal),
-            first.value,
-            last.value
-        );
+        let text = Wording::new(
+            "Wrong order",
+            format!(
+                "{} while {} was still ahead of it in the queue",
+                self.sentence(removal),
+                first.value
+            ),
+        )
+        .with_proof(format!("{went_in}, but {} was removed {came_out}", last.value));
         explanation(
             text,
             Conflict::new(removal, first.insertion),

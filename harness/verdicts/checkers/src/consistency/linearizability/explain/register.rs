@@ -3,7 +3,7 @@
 use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::phrase::{call, is_read};
 use crate::support::register::{found, is_ok_read, is_refused, left};
 use crate::support::words::{done_at, noun, on, sentence, short, stale_kind, told};
@@ -61,7 +61,7 @@ impl<'a> Explainer<'a> {
         };
         let shown = [Some(finder), failed.or(declined).copied()];
         explanation(
-            format!("Unwritten value: {}, {why}", self.sentence(finder)),
+            Wording::new("Unwritten value", format!("{}, {why}", self.sentence(finder))),
             Conflict::new(finder, failed.or(declined).copied()),
             shown.into_iter().flatten(),
         )
@@ -71,16 +71,16 @@ impl<'a> Explainer<'a> {
         self.finders().find_map(|(finder, value)| {
             let writer = self.writer(value)?.filter(|writer| finder.precedes(writer))?;
             let (why, others) = (self.failed_or_late(writer), self.others(Some(writer), value));
-            let text = format!("Read from the future: {}, but {why}", self.sentence(finder));
+            let text = Wording::new(
+                "Read from the future",
+                format!("{}, but {why}", self.sentence(finder)),
+            );
             let proof = if others.is_empty() {
                 others
             } else {
                 format!("{}{others}", told(self.full(finder)))
             };
-            Some(Explanation {
-                proof,
-                ..explanation(text, Conflict::between(finder, writer), [finder, writer])?
-            })
+            explanation(text.with_proof(proof), Conflict::between(finder, writer), [finder, writer])
         })
     }
 
@@ -100,12 +100,11 @@ impl<'a> Explainer<'a> {
             ),
             None => "that is the initial value, and no client wrote it again".to_owned(),
         };
-        let text = format!(
-            "Lost update: {} and {}{} both succeeded{PROOF}both replaced {value}, but {whence}",
-            self.noun(a),
-            self.noun(b),
-            on(a),
-        );
+        let text = Wording::new(
+            "Lost update",
+            format!("{} and {}{} both succeeded", self.noun(a), self.noun(b), on(a)),
+        )
+        .with_proof(format!("both replaced {value}, but {whence}"));
         explanation(text, Conflict::of_rivals(a, b), [a, b].into_iter().chain(writer))
     }
 
@@ -129,16 +128,21 @@ impl<'a> Explainer<'a> {
                 newer => format!("overwritten with {}", short(newer)),
             };
             let finder_in_full = self.full(finder);
-            let text = format!(
-                "{}: {} after {} had been {changed}{PROOF}{}, but {} {what} at {}{}",
+            let text = Wording::new(
                 stale_kind(finder_in_full),
-                self.sentence(finder),
-                if is_read(finder_in_full) { "it" } else { "the value" },
+                format!(
+                    "{} after {} had been {changed}",
+                    self.sentence(finder),
+                    if is_read(finder_in_full) { "it" } else { "the value" }
+                ),
+            )
+            .with_proof(format!(
+                "{}, but {} {what} at {}{}",
                 told(finder_in_full),
                 noun(self.full(change)),
                 done_at(self.full(change)),
-                self.others(writer, value),
-            );
+                self.others(writer, value)
+            ));
             explanation(
                 text,
                 Conflict::between(finder, change),
@@ -178,17 +182,21 @@ impl<'a> Explainer<'a> {
                 *newer != value && other.precedes(finder) && writer.is_none_or(older)
             };
             let (other, newer) = self.finders().find(newer)?;
-            let text = format!(
-                "{}: {} after process {} had already seen the newer value {}{PROOF}{}, but the \
-                 newer value was returned at {}{}",
+            let text = Wording::new(
                 stale_kind(self.full(finder)),
-                self.sentence(finder),
-                other.process,
-                short(newer),
+                format!(
+                    "{} after process {} had already seen the newer value {}",
+                    self.sentence(finder),
+                    other.process,
+                    short(newer)
+                ),
+            )
+            .with_proof(format!(
+                "{}, but the newer value was returned at {}{}",
                 told(self.full(finder)),
                 done_at(self.full(other)),
-                self.others(writer, value),
-            );
+                self.others(writer, value)
+            ));
             let newer = self.writer(newer).flatten();
             let operations = [finder, other].into_iter().chain(writer).chain(newer);
             let told = explanation(text, Conflict::between(finder, other), operations)?;
@@ -202,10 +210,13 @@ impl<'a> Explainer<'a> {
         let stale =
             reads.filter_map(|read| Some((read, self.applied.missed_write(self.whole, read)?)));
         let (read, change) = stale.min_by_key(|(read, _)| read.complete)?;
-        let text = format!(
-            "Stale read: {} after it had been overwritten with {}",
-            sentence(read),
-            short(left(change)?),
+        let text = Wording::new(
+            "Stale read",
+            format!(
+                "{} after it had been overwritten with {}",
+                sentence(read),
+                short(left(change)?)
+            ),
         );
         let proof = format!(
             "{}, but the nodes had applied {} after the write of {}, and it had completed at {}",
@@ -214,9 +225,12 @@ impl<'a> Explainer<'a> {
             short(&read.result),
             done_at(change),
         );
-        let told =
-            explanation(text, Conflict::between(read, change), self.small.iter().chain([change]))?;
-        Some(Explanation { proof, at_ns: Some(read.complete.ns), ..told })
+        let told = explanation(
+            text.with_proof(proof),
+            Conflict::between(read, change),
+            self.small.iter().chain([change]),
+        )?;
+        Some(Explanation { at_ns: Some(read.complete.ns), ..told })
     }
 
     /// A written value was found again after another one. Nothing shows which value is newer, so either result may be the stale one.
@@ -225,18 +239,8 @@ impl<'a> Explainer<'a> {
 let writer = self.writer(value)??;
 let is_between = |(other, found): &(&Operation, &Value)| *found != value && writer.precedes(other) && other.precedes(finder);
 let (other, found) = self.finders().find(is_between)?;
-let text = format!(
-"Conflicting reads: {} and then {}, although {} had completed before both{PROOF}they ended at {} and \
-                 {}; one of them found a stale value, but the history does not show whether {} or {} was written last{}",
-self.sentence(other),
-self.sentence(finder),
-self.noun(writer),
-done_at(self.full(other)),
-done_at(self.full(finder)),
-short(found),
-short(value),
-self.others(Some(writer), value),
-);
+let text = Wording::new("Conflicting reads", format!("{} and then {}, although {} had completed before both", self.sentence(other), self.sentence(finder), self.noun(writer))).with_proof(format!("they ended at {} and {}; one of them found a stale value, but the history does not \
+         show whether {} or {} was written last{}", done_at(self.full(other)), done_at(self.full(finder)), short(found), short(value), self.others(Some(writer), value)));
 let operations = [finder, other, writer].into_iter().chain(self.writer(found).flatten());
 explanation(text, Conflict::of_rivals(other, finder), operations)
 })
@@ -256,13 +260,15 @@ explanation(text, Conflict::of_rivals(other, finder), operations)
                 && writer.precedes(refused)
                 && others.into_iter().all(|other| apart(other))
         })?;
-        let text = format!(
-            "Wrongly refused: {}, although the value was {expected}{PROOF}{} had completed at {}, \
-             and no other write could have come in between",
-            self.sentence(refused),
+        let text = Wording::new(
+            "Wrongly refused",
+            format!("{}, although the value was {expected}", self.sentence(refused)),
+        )
+        .with_proof(format!(
+            "{} had completed at {}, and no other write could have come in between",
             noun(writer),
-            done_at(writer),
-        );
+            done_at(writer)
+        ));
         explanation(text, Conflict::between(refused, writer), [refused, writer])
     }
 }

@@ -4,6 +4,7 @@ use wrack_history::{Conflict, Operation, Outcome, Value};
 
 use super::{Explainer, Explanation, explanation};
 use crate::consistency::linearizability::set::{expects, leaves};
+use crate::explanation::Wording;
 
 impl<'a> Explainer<'a> {
     pub(super) fn set(&self) -> Option<Explanation<'a>> {
@@ -50,10 +51,12 @@ impl<'a> Explainer<'a> {
             };
             let text = |because: String| {
                 let turned = if found { "added" } else { "removed" };
-                format!(
-                    "Wrong set membership: {}, although {because} and no client had {turned} it \
-                     since",
-                    self.sentence(finder)
+                Wording::new(
+                    "Wrong set membership",
+                    format!(
+                        "{}, although {because} and no client had {turned} it since",
+                        self.sentence(finder)
+                    ),
                 )
             };
             if let Some(known) = self.small.iter().filter(knows).find(|one| apart(one)) {
@@ -86,8 +89,10 @@ impl<'a> Explainer<'a> {
             let mut sorted: Vec<&Value> = found.iter().collect();
             sorted.sort();
             let twice = sorted.windows(2).find(|pair| pair[0] == pair[1])?;
-            let text =
-                format!("Duplicate element: {} found {} twice", self.the_read(read), twice[0]);
+            let text = Wording::new(
+                "Duplicate element",
+                format!("{} found {} twice", self.the_read(read), twice[0]),
+            );
             let add = self
                 .whole
                 .iter()
@@ -112,8 +117,10 @@ impl<'a> Explainer<'a> {
                 None => "no client added it".to_owned(),
                 Some(add) => self.failed_or_late(add),
             };
-            let text =
-                format!("Unwritten value: {} found {element}, but {why}", self.the_read(read));
+            let text = Wording::new(
+                "Unwritten value",
+                format!("{} found {element}, but {why}", self.the_read(read)),
+            );
             explanation(
                 text,
                 Conflict::new(read, adds(element).next()),
@@ -159,12 +166,15 @@ impl<'a> Explainer<'a> {
                     };
                     Some((early, self.adds().find(later)?.0))
                 })?;
-                let text = format!(
-                    "Wrong order: {} found {} without {}, although {}",
-                    self.the_read(read),
-                    late.argument,
-                    early.argument,
-                    self.completed_before(early, late),
+                let text = Wording::new(
+                    "Wrong order",
+                    format!(
+                        "{} found {} without {}, although {}",
+                        self.the_read(read),
+                        late.argument,
+                        early.argument,
+                        self.completed_before(early, late)
+                    ),
                 );
                 explanation(text, Conflict::between(read, early), [early, late, read])
             })
@@ -176,11 +186,14 @@ impl<'a> Explainer<'a> {
             self.reads().find_map(|(other, others)| {
                 let mine = found.iter().find(|element| !others.contains(element))?;
                 let theirs = others.iter().find(|element| !found.contains(element))?;
-                let text = format!(
-                    "Conflicting reads: {} found {mine} without {theirs}, but process {} found \
-                     {theirs} without {mine}",
-                    self.the_read(one),
-                    other.process,
+                let text = Wording::new(
+                    "Conflicting reads",
+                    format!(
+                        "{} found {mine} without {theirs}, but process {} found {theirs} \
+                         without {mine}",
+                        self.the_read(one),
+                        other.process
+                    ),
                 );
                 let both = |(_, element): &(&Operation, &Value)| [mine, theirs].contains(element);
                 let adds = self.adds().filter(both).map(|(add, _)| add);

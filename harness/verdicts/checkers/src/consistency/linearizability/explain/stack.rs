@@ -4,7 +4,7 @@ use wrack_history::{Conflict, Operation};
 
 use super::containers::{Stay, cover};
 use super::{Explainer, Explanation, explanation};
-use crate::explanation::PROOF;
+use crate::explanation::Wording;
 use crate::support::anomaly::conflict_among;
 use crate::support::words::list;
 
@@ -27,13 +27,15 @@ impl<'a> Explainer<'a> {
         if above.removal.is_none() && self.small.iter().any(is_take) {
             return None;
         }
-        let text = format!(
-            "Wrong order: {} while {} was on top of the stack{PROOF}{}, {under}, and {}",
-            self.sentence(popped),
-            above.value,
+        let text = Wording::new(
+            "Wrong order",
+            format!("{} while {} was on top of the stack", self.sentence(popped), above.value),
+        )
+        .with_proof(format!(
+            "{}, {under}, and {}",
             self.completed(pushed),
-            self.was_not_removed_before(above),
-        );
+            self.was_not_removed_before(above)
+        ));
         explanation(
             text,
             Conflict::between(popped, pushed),
@@ -55,12 +57,15 @@ impl<'a> Explainer<'a> {
             return None;
         }
         let spans: Vec<String> = stays.iter().map(|stay| self.presence(stay)).collect();
-        let text = format!(
-            "Wrong order: elements left the stack in an order that is not last in, first \
-             out{PROOF}the stack was never empty: {}; but none of these was pushed before and \
-             popped after all others, so none of them can have been at the bottom",
-            list(&spans),
-        );
+        let text = Wording::new(
+            "Wrong order",
+            "elements left the stack in an order that is not last in, first out",
+        )
+        .with_proof(format!(
+            "the stack was never empty: {}; but none of these was pushed before and popped \
+                 after all others, so none of them can have been at the bottom",
+            list(&spans)
+        ));
         let operations = Vec::from_iter(stays.iter().flat_map(Stay::operations));
         explanation(text, conflict_among(&operations), operations)
     }

@@ -3,6 +3,7 @@
 use wrack_history::{Conflict, Operation};
 
 use super::{Explainer, Explanation, explanation};
+use crate::explanation::Wording;
 
 impl<'a> Explainer<'a> {
     pub(super) fn timestamps(&self) -> Option<Explanation<'a>> {
@@ -15,15 +16,20 @@ impl<'a> Explainer<'a> {
         };
         let (a, b) = self.pairs().find(goes_back)?;
         let text = if a.result == b.result {
-            format!(
-                "Duplicate timestamp: process {} and process {} both received {}",
-                a.process, b.process, a.result
+            Wording::new(
+                "Duplicate timestamp",
+                format!(
+                    "process {} and process {} both received {}",
+                    a.process, b.process, a.result
+                ),
             )
         } else {
-            format!(
-                "Timestamp went backwards: process {} received {} after process {} had received \
-                 {}",
-                b.process, b.result, a.process, a.result
+            Wording::new(
+                "Timestamp went backwards",
+                format!(
+                    "process {} received {} after process {} had received {}",
+                    b.process, b.result, a.process, a.result
+                ),
             )
         };
         explanation(text, Conflict::of_rivals(a, b), [a, b])

@@ -3,13 +3,14 @@
 use wrack_history::Conflict;
 
 use super::{Explainer, Explanation, explanation};
+use crate::explanation::Wording;
 
 impl<'a> Explainer<'a> {
     pub(super) fn unique_ids(&self) -> Option<Explanation<'a>> {
         let (a, b) = self.pairs().find(|(a, b)| a.is_ok() && b.is_ok() && a.result == b.result)?;
-        let text = format!(
-            "Duplicate ID: process {} and process {} both received {}",
-            a.process, b.process, a.result,
+        let text = Wording::new(
+            "Duplicate ID",
+            format!("process {} and process {} both received {}", a.process, b.process, a.result),
         );
         explanation(text, Conflict::of_rivals(a, b), [a, b])
     }

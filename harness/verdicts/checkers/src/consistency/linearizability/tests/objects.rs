@@ -50,18 +50,18 @@ fn an_explanation_is_true_of_the_whole_history() {
                 p1 append k b 3..4
                 p1 read   k - 5..6 ba
                 p1 append k b 7..8";
-    let why = explained("kv", Value::Nil, late).explanation;
+    let why = explained("kv", Value::Nil, late).to_string();
     let too_late = "did not begin";
     assert!(!why.contains(too_late), "{why}");
     let why =
-        explained("register", Value::Nil, "p1 read k - 1..2 9\n p2 write k 9 3..4").explanation;
+        explained("register", Value::Nil, "p1 read k - 1..2 9\n p2 write k 9 3..4").to_string();
     assert!(why.contains(too_late), "{why}");
     let initial = || Value::list([1.into()]);
     let list = "p1 append k 5 1..2\n p1 read k - 3..4 [1]\n p1 append k 1 5..6";
-    let why = explained("list", initial(), list).explanation;
+    let why = explained("list", initial(), list).to_string();
     assert!(why.contains("did not find 5"), "{why}");
     let set = "p1 add k 5 1..2\n p1 read k - 3..4 [1]";
-    let why = explained("g-set", initial(), set).explanation;
+    let why = explained("g-set", initial(), set).to_string();
     assert!(why.contains("did not find 5"), "{why}");
     let accounts = value("[[a,0],[b,0]]");
     let bank = "p1 transfer k [b,a,2] 1..2 true\n p1 read k - 3..4 [[a,0],[b,1]]";
@@ -165,7 +165,7 @@ fn transfers_keep_the_total_of_all_accounts() {
     let judge = |found: &str| {
         let history = format!("p1 read k - 1..2 {found}");
         let judgement = GUARANTEE.on("bank", &history).initial(value("[[a,100],[b,0]]")).judge();
-        judgement.anomalies.first().map(|anomaly| anomaly.explanation.clone()).unwrap_or_default()
+        judgement.anomalies.first().map(ToString::to_string).unwrap_or_default()
     };
     assert_eq!(judge("[[a,100],[b,0]]"), "");
     assert_eq!(
@@ -183,7 +183,7 @@ fn transfers_keep_the_total_of_all_accounts() {
 fn bare_balances_are_explained_by_their_positions() {
     let case = GUARANTEE.on("bank", "p1 read k - 1..2 [100,1]");
     let judgement = case.initial(Value::list([100.into(), 0.into()])).judge();
-    let why = &judgement.anomalies[0].explanation;
+    let why = judgement.anomalies[0].to_string();
     assert!(why.contains("found 101 across all accounts instead of 100"), "{why}");
 }
 
@@ -196,7 +196,7 @@ fn a_lost_transfer_is_explained_from_the_last_read_before_it() {
                    p2 read     k -        7..8 [[a,85],[b,15]]";
     let judgement = GUARANTEE.on("bank", history).initial(value("[[a,100],[b,0]]")).judge();
     assert_eq!(
-        judgement.anomalies[0].explanation,
+        judgement.anomalies[0].to_string(),
         "Wrong balance: process 2's read of k found 85 in account \"a\", but the transfers leave \
          65 to 70. Proof: starting from the balances that process 2's read of k found at 0.004 s, \
          whether or not 1 other transfer took effect, no order of these 2 operations is legal: \
@@ -216,7 +216,7 @@ fn a_lock_is_held_by_one_client_until_it_runs_out() {
     let broken = judge(ttl("90ms"));
     assert_eq!(broken.verdict, Verdict::Invalid);
     assert_eq!(
-        broken.anomalies[0].explanation,
+        broken.anomalies[0].to_string(),
         "Two lock holders: process 2 acquired the lock of k at 0.061 s while process 1 still held \
          it. Proof: the holder had acquired it at 0.002 s, and it did not expire before 0.091 s"
     );

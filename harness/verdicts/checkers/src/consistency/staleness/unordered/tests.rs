@@ -39,7 +39,7 @@ fn check(text: &str, smallest_ms: [u64; 2]) {
 #[track_caller]
 fn explained(text: &str, bound_ms: u64, expected: &str) {
     for (code, _) in BOTH {
-        assert_eq!(judge(code, text, bound_ms).anomalies[0].explanation, expected, "{code}");
+        assert_eq!(judge(code, text, bound_ms).anomalies[0].to_string(), expected, "{code}");
     }
 }
 
