@@ -45,9 +45,10 @@ pub fn is_read(operation: &Operation) -> bool {
 
 /// The request without its key: `write(94)`, `cas(3, 7)`, `read`, `T15`.
 pub fn call(operation: &Operation) -> String {
+    let endpoint = operation.details.as_ref().and_then(|details| details.endpoint.as_ref());
     match arguments(operation) {
         _ if is_transaction(operation) => format!("T{}", operation.id),
-        Some(arguments) => format!("{}({arguments})", operation.function),
+        Some(arguments) => format!("{}({arguments})", endpoint.unwrap_or(&operation.function)),
         None => operation.function.to_string(),
     }
 }
@@ -181,6 +182,13 @@ mod tests {
         check("refund", "k1", 4.into(), "done".into(), "returned \"done\" for refund(4) on k1");
         let transfer = "acknowledged transfer(19 from 3 to 0)";
         check("transfer", "", numbers([3, 0, 19]), Value::Nil, transfer);
+    }
+
+    #[test]
+    fn a_request_is_named_after_its_endpoint() {
+        let mut write = operation("write", "k3", 38.into(), Value::Nil);
+        write.details_mut().endpoint = Some("order".into());
+        assert_eq!(request(&write), "order(38) on k3");
     }
 
     #[test]

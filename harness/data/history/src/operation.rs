@@ -61,6 +61,9 @@ pub struct Details {
     /// Number of attempts of the client, from 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attempts: Option<u32>,
+    /// The endpoint of a request that a checker sees as a plain `write` or `add`. Texts name the request after it.
+    #[serde(skip)]
+    pub endpoint: Option<SmolStr>,
 }
 
 /// One operation of a client, from invocation to completion.

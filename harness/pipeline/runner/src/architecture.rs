@@ -4,7 +4,6 @@
 //! `read` and `write`, so each promise is judged on a [`View`]: the requests that concern one part, in the terms of that part.
 
 pub(crate) mod clients;
-mod endpoint_names;
 pub(crate) mod guesses;
 mod idle;
 mod invariants;

@@ -9,7 +9,6 @@ use wrack_history::account::{Entry, Subject};
 use wrack_history::{Exhibit, Judgement, ScenarioKind, Verdict};
 use wrack_scenario::Scenario;
 
-use super::endpoint_names::name_endpoints;
 use super::orphans;
 use super::view::{View, all_views, outside, views};
 use crate::judge::{OVERLAPPED, PENDING, undecided};
@@ -31,11 +30,10 @@ pub(crate) fn judge(scenario: &Scenario, code: &str, record: &Record) -> Option<
                 return undecided(code, PENDING);
             }
             view.examine(&observed, |evidence| {
-                let mut judgement = judge_view(scenario, view, &observed, evidence);
+                let judgement = judge_view(scenario, view, &observed, evidence);
                 if is_pending && judgement.verdict != Verdict::Invalid {
                     return undecided(code, PENDING);
                 }
-                name_endpoints(&mut judgement, evidence.history, observed.history);
                 judgement
             })
         };

@@ -245,12 +245,14 @@ impl<'a> View<'a> {
         }
         let is_relied_on = change.is_certain && (is_promised || self.is_about_reads());
         let is_open = operation.is_ok() && !is_relied_on && !matches!(self.code, "DUP" | "ORPH");
-        Some(Operation {
+        let mut write = Operation {
             function: self.subject().store().map_or("write", Store::write_function).into(),
             outcome: if is_open { Outcome::Info } else { operation.outcome },
             result: Value::Nil,
             ..operation.clone()
-        })
+        };
+        write.details_mut().endpoint = Some(operation.function.clone());
+        Some(write)
     }
 
     /// The facts of the part, with its nodes numbered from 0, as far as they concern this history.
