@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use wrack_guarantees::Code;
 use wrack_history::event::{Assertion, Event, EventKind, Sampled, Settling};
 use wrack_history::{Anomaly, Fact, FactRecord, Run, SmolStr};
 
@@ -36,7 +37,8 @@ pub fn invariants(run: &Run) -> Vec<Summary> {
 
 /// The name of the invariant or assertion whose violation is this anomaly, if it is one.
 pub fn name<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a SmolStr> {
-    let is_its = |record: &FactRecord| anomaly.code == "ASSERT" && Some(record.ns) == anomaly.at_ns;
+    let is_its =
+        |record: &FactRecord| anomaly.code == Code::Assert && Some(record.ns) == anomaly.at_ns;
     run.facts.iter().find_map(|record| match &record.fact {
         Fact::AssertionFailed { name, .. } if is_its(record) => Some(name),
         _ => None,

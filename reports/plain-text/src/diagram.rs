@@ -7,6 +7,7 @@ mod draft;
 pub mod expected;
 pub mod operations;
 
+use wrack_guarantees::Code;
 use wrack_history::diagram::{Lane, Row, Shape, Tone};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, PartitionSides};
@@ -100,15 +101,15 @@ pub fn add_missing_violation(draft: &mut Draft, run: &Run, anomaly: &Anomaly) {
     }
     let shown = operations::shown(run, anomaly);
     let first = shown.first().map(|first| operation::request(first));
-    let absence = match (anomaly.code.as_str(), first) {
-        ("LOST" | "SETFULL", Some(request)) => Some(format!("{request} is lost")),
-        ("MISS", Some(request)) => Some(format!("{request} never takes effect")),
+    let absence = match (Code::of(&anomaly.code), first) {
+        (Code::Lost | Code::Setfull, Some(request)) => Some(format!("{request} is lost")),
+        (Code::Miss, Some(request)) => Some(format!("{request} never takes effect")),
         _ => None,
     };
     let last_ns = draft.rows().map(|row| row.ns).max().unwrap_or(0);
     let mut ns = anomaly.at_ns.filter(|ns| *ns != u64::MAX).unwrap_or(last_ns);
     // Checkers date an absence by its acknowledgement, but only the rest of the run shows it.
-    let is_absence = absence.is_some() || anomaly.code == "AUD";
+    let is_absence = absence.is_some() || anomaly.code == Code::Aud;
     if is_absence && shown.iter().any(|operation| operation.complete.ns == ns) {
         ns = last_ns.max(run.phases.end_ns);
     }

@@ -1,7 +1,7 @@
 //! How often a guarantee was violated and when, in words.
 
-use wrack_guarantees::UNVERIFIED_WRITES;
 use wrack_guarantees::extent::Violated;
+use wrack_guarantees::{Code, UNVERIFIED_WRITES};
 use wrack_history::extent::Extent;
 use wrack_history::sort::OrderBy;
 use wrack_history::{FaultKind, Judgement, Run, Verdict};
@@ -68,7 +68,7 @@ pub fn is_outage(extent: &Extent) -> bool {
 
 /// What a checker observed. It does not claim that no write was lost, because a later write can hide a loss.
 pub fn observed(run: &Run, judgement: &Judgement) -> Option<String> {
-    if judgement.code != "LOST" {
+    if judgement.code != Code::Lost {
         return judgement.observed.clone();
     }
     let found = match of(run, judgement) {

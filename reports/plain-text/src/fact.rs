@@ -1,6 +1,6 @@
 //! Facts that nodes reported, as clauses: `n1 restarts`.
 
-use wrack_guarantees::phrase;
+use wrack_guarantees::{Code, phrase};
 use wrack_history::action::own_role;
 use wrack_history::fact::{Reported, place};
 use wrack_history::value::short;
@@ -25,7 +25,11 @@ pub fn is_change(fact: &Fact) -> bool {
 
 /// What the design calls the number of a leadership: `term` in Raft, and otherwise `epoch`.
 pub fn epoch_noun(run: &Run) -> &'static str {
-    if run.judgements.iter().any(|judgement| judgement.code == "RAFT") { "term" } else { "epoch" }
+    if run.judgements.iter().any(|judgement| judgement.code == Code::Raft) {
+        "term"
+    } else {
+        "epoch"
+    }
 }
 
 /// Timelines and diagrams use the present tense, and causes the past tense.

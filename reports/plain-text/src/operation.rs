@@ -1,7 +1,7 @@
 //! Operations as clauses, for stories: `client-2: write(7) on k0`.
 
-use wrack_guarantees::phrase;
 pub use wrack_guarantees::phrase::request;
+use wrack_guarantees::{Code, phrase};
 use wrack_history::duration::seconds;
 use wrack_history::value::short;
 use wrack_history::{Operation, Outcome, Run};
@@ -42,7 +42,7 @@ pub fn whole(operation: &Operation) -> String {
 pub fn answer(operation: &Operation, run: &Run) -> String {
     const CHARS_MAX: usize = 50;
     let is_access = operation.function == "contains"
-        && run.judgements.iter().any(|judgement| judgement.code == "AUTHZ");
+        && run.judgements.iter().any(|judgement| judgement.code == Code::Authz);
     if is_access {
         let verb = if operation.result == true.into() { "granted" } else { "denied" };
         let resource = phrase::place("to", &operation.key);

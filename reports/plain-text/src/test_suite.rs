@@ -1,5 +1,6 @@
 //! The runs of a system's own test suite.
 
+use wrack_guarantees::Code;
 use wrack_history::event::{Event, TestFailure, TestOutcome, TestRun};
 use wrack_history::{Judgement, Run, SmolStr, Verdict};
 
@@ -99,5 +100,5 @@ pub(crate) fn is_in_doubt(run: &Run) -> bool {
 
 /// Whether a judgement says that the assertions have passed, although a failed test is in doubt.
 pub(crate) fn undermines(run: &Run, judgement: &Judgement) -> bool {
-    judgement.code == "ASSERT" && judgement.verdict == Verdict::Valid && is_in_doubt(run)
+    judgement.code == Code::Assert && judgement.verdict == Verdict::Valid && is_in_doubt(run)
 }

@@ -1,6 +1,7 @@
 //! The trail of a value through a running system: the messages and the lines of logs that contain it. Wrack follows the row
 //! that broke an invariant, an element that was lost, and a message that a queue has lost or doubled.
 
+use wrack_guarantees::Code;
 use wrack_guarantees::explanation::is_excess;
 use wrack_history::event::{Event, EventKind, Mention};
 use wrack_history::sort::OrderBy;
@@ -15,13 +16,15 @@ pub const SHOWN_MAX: usize = 16;
 /// The first `add` that an anomaly calls lost. No other operation has its value.
 fn lost_add<'a>(history: &'a History, anomaly: &Anomaly) -> Option<&'a Operation> {
     let named = anomaly.operations.iter().filter_map(|id| history.operation(*id));
-    named.filter(|one| anomaly.code == "LOST" && one.function == "add").min_by_key(|one| one.invoke)
+    named
+        .filter(|one| anomaly.code == Code::Lost && one.function == "add")
+        .min_by_key(|one| one.invoke)
 }
 
 /// The first change with a value of its own that an anomaly calls lost or doubled.
 pub fn followed<'a>(history: &'a History, anomaly: &Anomaly) -> Option<&'a Operation> {
     let named = anomaly.operations.iter().filter_map(|id| history.operation(*id));
-    let published = named.filter(|one| anomaly.code == "QUEUE" && one.function == "publish");
+    let published = named.filter(|one| anomaly.code == Code::Queue && one.function == "publish");
     lost_add(history, anomaly).or(published.min_by_key(|one| one.invoke))
 }
 

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use askama::Template;
+use wrack_guarantees::Code;
 use wrack_history::extent::Extent;
 use wrack_history::gate::Unit;
 use wrack_history::mechanism::Mechanism;
@@ -168,26 +169,30 @@ fn first_success<'a>(run: &'a Run, outage: &Outage) -> Option<&'a Operation> {
 
 /// What a violation means for users.
 fn harm(run: &Run, extent: &Extent) -> &'static str {
-    match extent.code.as_str() {
+    match Code::of(&extent.code) {
         _ if extent::is_outage(extent) => "The service stalled and did not recover in time.",
         _ if 2 * extent.stale_reads > extent.count => "Users were shown outdated data.",
-        "DELTA" | "KST" | "MR" | "RYW" | "STALE" => "Data was more out of date than promised.",
-        "LOST" | "LUPD" => "Changes were lost after the system had confirmed them.",
-        "MISS" => "Requests were confirmed, but never carried out in full.",
-        "DUP" => "Requests were carried out more often than they should have been.",
-        "AGREE" | "CONV" | "DRIFT" | "SEC" => "Copies of the same data disagreed.",
-        "ATOM" | "SAGA" => "Transactions were not completed correctly.",
-        "AUD" => "The audit trail did not match what happened.",
-        "AUTHZ" => "Users kept their access after it had been revoked.",
-        "CONS" | "SUM" => "Totals did not add up.",
-        "EXIT" => "A server stopped unexpectedly.",
-        "ORD" => "Changes were applied in the wrong order.",
-        "ORPH" if run.service_map.is_some() => {
+        Code::Delta | Code::Kst | Code::Mr | Code::Ryw | Code::Stale => {
+            "Data was more out of date than promised."
+        }
+        Code::Lost | Code::Lupd => "Changes were lost after the system had confirmed them.",
+        Code::Miss => "Requests were confirmed, but never carried out in full.",
+        Code::Dup => "Requests were carried out more often than they should have been.",
+        Code::Agree | Code::Conv | Code::Drift | Code::Sec => "Copies of the same data disagreed.",
+        Code::Atom | Code::Saga => "Transactions were not completed correctly.",
+        Code::Aud => "The audit trail did not match what happened.",
+        Code::Authz => "Users kept their access after it had been revoked.",
+        Code::Cons | Code::Sum => "Totals did not add up.",
+        Code::Exit => "A server stopped unexpectedly.",
+        Code::Ord => "Changes were applied in the wrong order.",
+        Code::Orph if run.service_map.is_some() => {
             "Requests had effects, but the system has no record of them."
         }
-        "ORPH" => "Unused resources were left behind.",
-        "OVER" => "More was sold than was in stock.",
-        "CAUS" | "LIN" | "PHANTOM" | "SEQ" | "TIER" => "Users got inconsistent answers.",
+        Code::Orph => "Unused resources were left behind.",
+        Code::Over => "More was sold than was in stock.",
+        Code::Caus | Code::Lin | Code::Phantom | Code::Seq | Code::Tier => {
+            "Users got inconsistent answers."
+        }
         _ => "The system broke a rule that protects its data.",
     }
 }

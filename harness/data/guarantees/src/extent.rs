@@ -7,16 +7,39 @@ use wrack_history::sort::OrderBy;
 use wrack_history::{History, Judgement, Moment, Operation};
 
 use crate::explanation::is_excess;
-use crate::{EXCESSES, LOST_WRITES, UNLISTED_ANOMALIES, VIOLATIONS};
+use crate::{Code, EXCESSES, LOST_WRITES, UNLISTED_ANOMALIES, VIOLATIONS};
 
 /// With more violations than this, nearby ones share a mark.
 const MARKS_MAX: u64 = 500;
 
 /// The checkers that find every violation. For the others, one violation can hide another.
-const EXHAUSTIVE: [&str; 26] = [
-    "AGREE", "ATOM", "AUD", "AUTHZ", "BLOCK", "CONS", "CONV", "CRDT", "DRIFT", "DUP", "EXIT",
-    "KST", "LOG", "MISS", "MONO", "ORD", "ORPH", "OVER", "PHANTOM", "RAFT", "SAGA", "SEC",
-    "SETFULL", "SPLIT", "SUM", "UNIQ",
+const EXHAUSTIVE: [Code; 26] = [
+    Code::Agree,
+    Code::Atom,
+    Code::Aud,
+    Code::Authz,
+    Code::Block,
+    Code::Cons,
+    Code::Conv,
+    Code::Crdt,
+    Code::Drift,
+    Code::Dup,
+    Code::Exit,
+    Code::Kst,
+    Code::Log,
+    Code::Miss,
+    Code::Mono,
+    Code::Ord,
+    Code::Orph,
+    Code::Over,
+    Code::Phantom,
+    Code::Raft,
+    Code::Saga,
+    Code::Sec,
+    Code::Setfull,
+    Code::Split,
+    Code::Sum,
+    Code::Uniq,
 ];
 
 /// How many violations a checker found. Its judgement lists only the first few.
@@ -67,9 +90,9 @@ impl Violated<'_> {
 
     /// Whether the run has no violations besides those that the checker found.
     pub fn has_found_all(self) -> bool {
-        let is_exhaustive = match self.judgement.code.as_str() {
+        let is_exhaustive = match Code::of(&self.judgement.code) {
             // A receive that timed out can hide a loss.
-            "QUEUE" => !self.history.operations.iter().any(Operation::is_info),
+            Code::Queue => !self.history.operations.iter().any(Operation::is_info),
             code => EXHAUSTIVE.contains(&code),
         };
         is_exhaustive && self.judgement.reason.is_none()

@@ -4,6 +4,7 @@
 //! The scenario reader and the reports depend on this crate instead of `wrack-checkers`, so that editing a checker does not
 //! rebuild them.
 
+mod code;
 pub mod explanation;
 pub mod extent;
 pub mod phrase;
@@ -11,6 +12,7 @@ pub mod profile;
 mod profiles;
 pub mod sequential;
 
+pub use code::Code;
 use profile::Profile;
 pub use profiles::PROFILES;
 
@@ -57,7 +59,18 @@ pub fn code_of(name: &str) -> &str {
 
 /// Whether a guarantee judges registers whose reads return lists of concurrent values.
 pub fn judges_siblings(code: &str) -> bool {
-    matches!(code, "CONV" | "DELTA" | "LOST" | "MR" | "MW" | "PHANTOM" | "RYW" | "STALE" | "WFR")
+    matches!(
+        Code::of(code),
+        Code::Conv
+            | Code::Delta
+            | Code::Lost
+            | Code::Mr
+            | Code::Mw
+            | Code::Phantom
+            | Code::Ryw
+            | Code::Stale
+            | Code::Wfr
+    )
 }
 
 /// Whether the checkers know what a model's operations mean.

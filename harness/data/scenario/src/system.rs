@@ -56,6 +56,7 @@ pub use start::{Lifecycle, RestartPolicy, Start, Step};
 pub use test_suite::{ControlRun, DuringFaults, JUNIT, SteadyLoad, TestSuite};
 pub use untested::Untested;
 pub use url::UrlParts;
+use wrack_guarantees::Code;
 use wrack_history::catalogue::{DesignInfo, Extent, NamedDoc, Tolerance};
 use wrack_history::event::ExitPolicy;
 use wrack_history::fault::failpoints::{
@@ -307,7 +308,7 @@ impl System {
         if let Some(programs) = &self.programs {
             let info = programs.info();
             // A single node agrees with itself.
-            let is_compared = |code: &&&'static str| self.nodes.len() > 1 || **code != "CONV";
+            let is_compared = |code: &&&'static str| self.nodes.len() > 1 || **code != Code::Conv;
             let usual = info.guarantees.iter().filter(is_compared).copied().collect::<Vec<_>>();
             let guarantees = self.promises.as_ref().map_or(&*usual.leak(), leak);
             let (name, title) = (self.name.to_string().leak(), self.title.clone().leak());

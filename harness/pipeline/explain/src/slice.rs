@@ -58,6 +58,7 @@ mod unfinished;
 mod visit;
 mod ways;
 
+use wrack_checkers::Code;
 use wrack_checkers::explanation::is_excess;
 use wrack_history::conflict::{Conflict, Exhibit};
 use wrack_history::slice::Slice;
@@ -156,7 +157,7 @@ fn follow_answer<'a>(
     }
     // If two final reads differ, either one can be the read that lacks a change.
     let is_behind = |other: &&Operation| {
-        tracer.anomaly.code == "CONV"
+        tracer.anomaly.code == Code::Conv
             && tracer.only_reads(other)
             && missed::shown_change(tracer, other, answer).is_none()
             && missed::shown_change(tracer, answer, other).is_some()

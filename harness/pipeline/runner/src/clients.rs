@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use homes::Homes;
+use wrack_guarantees::Code;
 use wrack_history::event::Note;
 use wrack_history::load::{Pace, RetryPolicy};
 use wrack_history::run::FINAL_READER;
@@ -59,7 +60,8 @@ fn final_readers(request: &RunRequest<'_>, entries: &[NodeId]) -> Vec<Vec<NodeId
     if !scenario.final_reads || !workload.info.functions.contains(&last_read) {
         return Vec::new();
     }
-    if request.design.info.guarantees.iter().any(|name| wrack_checkers::code_of(name) == "CONV") {
+    if request.design.info.guarantees.iter().any(|name| wrack_checkers::code_of(name) == Code::Conv)
+    {
         return entries.iter().map(|entry| vec![*entry]).collect();
     }
     vec![entries.to_vec()]

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use wrack_checkers::profile::End;
 use wrack_checkers::{Derived, Evidence, Guarantee, Judge};
+use wrack_guarantees::Code;
 use wrack_history::catalogue::{DesignInfo, defaults};
 use wrack_history::derived_timer::DerivedTimer;
 use wrack_history::event::EventKind;
@@ -116,7 +117,9 @@ pub fn promises(scenario: &Scenario, design: &DesignEntry) -> Vec<(SmolStr, Sett
     // What a system promises depends on the workload of the scenario.
     let is_promised = |code| match scenario.system().and_then(|system| system.promises.as_ref()) {
         Some(codes) => codes.iter().any(|one| one == code),
-        None if scenario.architecture.is_some() => matches!(code, "ASSERT" | "LIVE"),
+        None if scenario.architecture.is_some() => {
+            matches!(Code::of(code), Code::Assert | Code::Live)
+        }
         None => design.info.guarantees.contains(&code) && !is_waived(code),
     };
     let views = architecture::views(scenario);
@@ -203,8 +206,8 @@ fn judgements_and_bounds(
             return Some(judgement);
         }
         let obstacle = match wrack_checkers::profile(code).end {
-            End::Any => spoiled.as_deref().filter(|_| code == "LIVE"),
-            _ if code == "CONV" && has_stuck_replicas => None,
+            End::Any => spoiled.as_deref().filter(|_| code == Code::Live),
+            _ if code == Code::Conv && has_stuck_replicas => None,
             _ if !record.is_settled => Some(PENDING),
             End::Still if !is_still => Some(OVERLAPPED),
             _ => None,
@@ -212,7 +215,7 @@ fn judgements_and_bounds(
         if let Some(reason) = obstacle {
             return Some(undecided(code, reason));
         }
-        let evidence = if code == "LIVE" { &of_all } else { &of_model };
+        let evidence = if code == Code::Live { &of_all } else { &of_model };
         let (judgement, extended_bound) = bounds::judge(request, judge, evidence, settings);
         if judgement.verdict == Verdict::Invalid
             && let Some(reason) = timing::excuse(request, code, settings)

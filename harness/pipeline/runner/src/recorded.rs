@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use properties::Properties;
 use wrack_checkers::extent::{self, Violated};
 use wrack_checkers::{Evidence, Guarantee, Levels, Timing};
+use wrack_guarantees::Code;
 use wrack_guarantees::sequential::{ModelError, Specification};
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::certificate::Linearization;
@@ -189,7 +190,7 @@ fn check_as_read(
     }
     wrack_checkers::judge_damage(&history, &mut judgements);
     let is_linearizable =
-        |judgement: &Judgement| judgement.code == "LIN" && judgement.verdict == Verdict::Valid;
+        |judgement: &Judgement| judgement.code == Code::Lin && judgement.verdict == Verdict::Valid;
     let (mut linearizations, mut uncertified) = (Vec::new(), Vec::new());
     if question.certify && judgements.iter().any(is_linearizable) {
         for (key, witness) in timing.loosely(wrack_checkers::witnesses) {
@@ -206,8 +207,9 @@ fn check_as_read(
     if question.consistency.is_none() && !real_time {
         // Without times, no judgement of strict serializability is possible; that does not make the
         // history doubtful.
-        judgements
-            .retain(|judgement| judgement.code != "SSER" || judgement.verdict != Verdict::Unknown);
+        judgements.retain(|judgement| {
+            judgement.code != Code::Sser || judgement.verdict != Verdict::Unknown
+        });
     }
     let verdict = judgements.iter().map(|judgement| judgement.verdict).max();
     let moments = history.operations.iter().flat_map(|one| [one.invoke, one.complete]);

@@ -2,6 +2,7 @@
 //!
 //! A value that is still stale when the load ends might have stayed stale beyond the bound.
 
+use wrack_guarantees::Code;
 use wrack_history::{Judgement, Run, ScenarioKind, Verdict};
 use wrack_plain_text::text::short_duration;
 use wrack_scenario::Scenario;
@@ -10,13 +11,13 @@ use crate::request::{RunRequest, phases};
 use crate::{Case, account, result};
 
 /// The guarantees that limit how long a value may be stale.
-const CODES: [&str; 2] = ["DELTA", "STALE"];
+const CODES: [Code; 2] = [Code::Delta, Code::Stale];
 
 /// Whether a judgement is about a staleness bound that the file itself states, as opposed to one that Wrack derives for a design.
 fn has_stated_bound(scenario: &Scenario, judgement: &Judgement) -> bool {
     let is_stated = scenario.architecture.is_some()
         || scenario.guarantees.iter().any(|promise| promise.code == judgement.code);
-    is_stated && scenario.kind == ScenarioKind::File && CODES.contains(&judgement.code.as_str())
+    is_stated && scenario.kind == ScenarioKind::File && CODES.contains(&Code::of(&judgement.code))
 }
 
 /// Doubts a bound that is longer than the whole load, if a value was stale for much of that time.

@@ -10,6 +10,7 @@ pub(crate) mod overtime;
 mod tests;
 mod timers;
 
+use wrack_guarantees::Code;
 use wrack_history::Settings;
 use wrack_history::duration::{MILLISECOND, SECOND, format};
 use wrack_history::load::RetryPolicy;
@@ -170,13 +171,13 @@ pub(crate) fn excuse(request: &RunRequest<'_>, code: &str, settings: &Settings) 
             time(scenario.round_trip_ns())
         )
     });
-    if code == "MISS" && scenario.short_timeout() == Some("timeout") {
+    if code == Code::Miss && scenario.short_timeout() == Some("timeout") {
         return short_timeout.map(|why| format!("effects are missing, but {why}"));
     }
     let within_ns = settings.duration("within").filter(|_| !design.abilities.is_black_box)?;
     let timeout_ns = shortest_timeout_ns(scenario);
     let operation_ns = operation_ns(scenario);
-    let why = if code == "LIVE" && timeout_ns < operation_ns {
+    let why = if code == Code::Live && timeout_ns < operation_ns {
         let (timeout, operation) = (format(timeout_ns), time(operation_ns));
         format!(
             "clients wait only {timeout}, and with these latencies an operation can take {operation}: raise `timeout`"

@@ -8,7 +8,7 @@ use std::cell::LazyCell;
 use rustc_hash::FxHashMap;
 use wrack_history::Judgement;
 
-use crate::Evidence;
+use crate::{Code, Evidence};
 
 /// What checkers write before the number of a process.
 pub const PROCESS: &str = "process ";
@@ -24,7 +24,7 @@ pub fn name_in_run(judgements: &mut [Judgement], evidence: &Evidence<'_>) {
     let name = |process| Some(names.get(*clients.get(&process)?)?.as_str());
     for judgement in judgements {
         // These quote the tested program, whose processes are not clients.
-        let quotes_program = matches!(judgement.code.as_str(), "ASSERT" | crate::EXIT);
+        let quotes_program = matches!(Code::of(&judgement.code), Code::Assert | Code::Exit);
         if !quotes_program && crate::by_code(&judgement.code).is_some() {
             rename(judgement, &name);
         }

@@ -8,11 +8,12 @@ use wrack_history::{Judgement, Operation, Settings};
 
 use crate::consistency::linearizability::violations as of_linearizability;
 use crate::{
-    EXCESSES, Evidence, LOST_WRITES, UNVERIFIED_WRITES, VIOLATIONS, by_code, level_names, profile,
+    Code, EXCESSES, Evidence, LOST_WRITES, UNVERIFIED_WRITES, VIOLATIONS, by_code, level_names,
+    profile,
 };
 
 /// A second run of these checkers would find nothing new.
-const WITHOUT_CENSUS: [&str; 2] = ["RAFT", "SEQ"];
+const WITHOUT_CENSUS: [Code; 2] = [Code::Raft, Code::Seq];
 
 /// Replaces the census of a judgement with the number of all its [`violations`].
 pub fn counted(evidence: &Evidence<'_>, mut judgement: Judgement) -> Judgement {
@@ -20,7 +21,7 @@ pub fn counted(evidence: &Evidence<'_>, mut judgement: Judgement) -> Judgement {
     if judgement.anomalies.is_empty() {
         return judgement;
     }
-    let found = if judgement.code == "LIN" {
+    let found = if judgement.code == Code::Lin {
         // The search for its other violations is too slow to repeat for every seed.
         let broken_keys = judgement.examined.get("broken keys").copied().unwrap_or(0);
         broken_keys.max(of_linearizability::stale_reads(evidence).len() as u64)
@@ -49,12 +50,12 @@ pub fn count_each(violated: Violated<'_>, evidence: &Evidence<'_>, settings: &Se
 
 fn recount(violated: Violated<'_>, evidence: &Evidence<'_>, settings: &Settings) -> Option<Extent> {
     let code = violated.judgement.code.as_str();
-    if code == "LIN" {
+    if code == Code::Lin {
         let census = distinct(of_linearizability::census(evidence, violated.judgement));
         return Some(violated.locate(&census.violations));
     }
     let is_level = level_names().any(|(_, level)| level == code);
-    if is_level || profile(code).is_liveness || WITHOUT_CENSUS.contains(&code) {
+    if is_level || profile(code).is_liveness || WITHOUT_CENSUS.contains(&Code::of(code)) {
         return None;
     }
     let guarantee = by_code(code)?;
@@ -63,7 +64,7 @@ fn recount(violated: Violated<'_>, evidence: &Evidence<'_>, settings: &Settings)
     if !has_same_anomalies(&again, violated.judgement) {
         return None;
     }
-    if code == "LOST" {
+    if code == Code::Lost {
         return lost_writes(violated, &census.violations, evidence);
     }
     let is_complete = Violated { judgement: &again, ..violated }.has_found_all();

@@ -45,8 +45,8 @@ pub use evidence::{Derived, Evidence, STATES_MAX};
 #[cfg(feature = "all")]
 pub use health::liveness::{COLLAPSE_RULE, judge_late_progress};
 pub use wrack_guarantees::{
-    EXCESSES, EXIT, LOST_WRITES, UNLISTED_ANOMALIES, UNVERIFIED_WRITES, VIOLATIONS, WATCH, code_of,
-    explanation, is_transactional, judges_siblings, knows_model, names, phrase, profile,
+    Code, EXCESSES, EXIT, LOST_WRITES, UNLISTED_ANOMALIES, UNVERIFIED_WRITES, VIOLATIONS, WATCH,
+    code_of, explanation, is_transactional, judges_siblings, knows_model, names, phrase, profile,
 };
 use wrack_history::catalogue::{GuaranteeInfo, defaults};
 use wrack_history::{FactRecord, History, Judgement, Operation, Settings, SmolStr};

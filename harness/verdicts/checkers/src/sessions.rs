@@ -38,7 +38,6 @@ use wrack_history::catalogue::ParameterInfo;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation, Settings, Verdict, duration};
 
-use crate::Evidence;
 use crate::consistency::timing::Clocks;
 use crate::explanation::Wording;
 use crate::phrase::{call, is_read};
@@ -48,6 +47,7 @@ use crate::support::register::is_ok_read;
 use crate::support::tally::{KeepFirst, Tally, some_ids};
 use crate::support::versions::versions;
 use crate::support::words::{list, sentence, told};
+use crate::{Code, Evidence};
 use known::Known;
 use merged::Merged;
 use some::{AnyOrder, Cycle};
@@ -81,10 +81,10 @@ pub(crate) struct Rule {
 
 /// The kind that starts the headline of an anomaly of the session guarantee with this code.
 pub(crate) fn kind(code: &str) -> &'static str {
-    match code {
-        "MR" => "Read went backwards",
-        "MW" => "Writes out of order",
-        "RYW" => "Own write not seen",
+    match Code::of(code) {
+        Code::Mr => "Read went backwards",
+        Code::Mw => "Writes out of order",
+        Code::Ryw => "Own write not seen",
         _ => "Causality violation",
     }
 }

@@ -4,7 +4,7 @@ use wrack_guarantees::sequential::{Specification, is_refused};
 use wrack_history::{History, Judgement, Operation};
 
 use crate::blind_writes::has_only_blind_writes;
-use crate::learns_nothing;
+use crate::{Code, learns_nothing};
 
 /// Why a valid judgement proves nothing; `None` if it does. `needs_reads` says that only an observation can violate its guarantee.
 pub fn reason(
@@ -39,17 +39,17 @@ fn too_few_operations(
     let examined = |what: &str| judgement.examined.get(what).copied();
     let is_lock = matches!(model, "mutex" | "lock");
     let is_granted = |one: &Operation| one.is_ok() && !is_refused(one);
-    match judgement.code.as_str() {
-        "LOST" if examined("acknowledged writes") == Some(0) => {
+    match Code::of(&judgement.code) {
+        Code::Lost if examined("acknowledged writes") == Some(0) => {
             Some("no write was acknowledged, so none could be lost")
         }
-        "UNIQ" if examined("identifiers") == Some(1) => {
+        Code::Uniq if examined("identifiers") == Some(1) => {
             Some("only one identifier was generated, so none could repeat")
         }
-        "LIN" if is_lock && history.counts().ok == 1 => {
+        Code::Lin if is_lock && history.counts().ok == 1 => {
             Some("only one operation ended ok, so the lock could not have had two holders")
         }
-        "LIN" if is_lock && !history.operations.iter().any(is_granted) => {
+        Code::Lin if is_lock && !history.operations.iter().any(is_granted) => {
             Some("the lock refused every request, so it could not have had two holders")
         }
         _ => None,

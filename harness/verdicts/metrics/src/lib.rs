@@ -6,6 +6,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use wrack_checkers::UNCERTAIN_SUMS;
+use wrack_guarantees::Code;
 use wrack_history::catalogue::{DesignInfo, NamedDoc};
 use wrack_history::fact::Incident;
 use wrack_history::picture::Metric;
@@ -464,7 +465,7 @@ fn database_reads(caches: &Caches) -> Observed {
 }
 
 fn siblings(run: &Run) -> Observed {
-    let judgement = run.judgements.iter().find(|judgement| judgement.code == "CRDT");
+    let judgement = run.judgements.iter().find(|judgement| judgement.code == Code::Crdt);
     match judgement.and_then(|judgement| judgement.distribution("siblings")) {
         Some(siblings) => Observed::Number(siblings.max),
         None => Observed::Nothing("no register was read at the end of the run"),
@@ -472,7 +473,7 @@ fn siblings(run: &Run) -> Observed {
 }
 
 fn silent_drops(run: &Run) -> Observed {
-    let judgement = run.judgements.iter().find(|judgement| judgement.code == "LOST");
+    let judgement = run.judgements.iter().find(|judgement| judgement.code == Code::Lost);
     match judgement.and_then(|judgement| judgement.examined.get("silent drops")) {
         Some(drops) => Observed::Number(*drops),
         None => Observed::Nothing("the scenario does not promise no-lost-writes in causal order"),

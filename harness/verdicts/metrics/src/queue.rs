@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_guarantees::Code;
 use wrack_history::catalogue::NamedDoc;
 use wrack_history::fact::Reported;
 use wrack_history::{Fact, FactRecord, NodeIndex, Run, SmolStr, Value};
@@ -170,7 +171,9 @@ fn possibly_refused(run: &Run) -> BTreeSet<u64> {
 
 /// Whether the design reports effects, so that a run without any has a consumer that got nothing.
 fn promises_effects(run: &Run) -> bool {
-    run.judgements.iter().any(|judgement| matches!(judgement.code.as_str(), "DUP" | "MISS"))
+    run.judgements
+        .iter()
+        .any(|judgement| matches!(Code::of(&judgement.code), Code::Dup | Code::Miss))
 }
 
 #[cfg(test)]

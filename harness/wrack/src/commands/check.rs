@@ -13,6 +13,7 @@ use footprint::Footprint;
 use outcome::Outcome;
 use watch::Watch;
 use wrack_checkers::ANOMALIES;
+use wrack_guarantees::Code;
 use wrack_history::check::{Assumption, Check};
 use wrack_history::{Run, Setting, Value, Verdict, duration, shell};
 use wrack_importers::{Reading, Recorded};
@@ -370,7 +371,7 @@ impl Guess {
         // Names such as send, push and put belong to other models, too.
         let mut codes = options.guarantees.iter().filter_map(|text| text.split(':').next());
         let is_queue =
-            codes.any(|name| wrack_checkers::code_of(name) == "QUEUE") && recorded.fits(QUEUE);
+            codes.any(|name| wrack_checkers::code_of(name) == Code::Queue) && recorded.fits(QUEUE);
         let model = match recorded.model() {
             Ok(model @ "queue") => model,
             _ if is_queue => QUEUE,

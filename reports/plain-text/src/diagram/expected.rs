@@ -3,7 +3,7 @@
 //! Concurrent operations often make several results legal. So a single value is only named if the history allows no other,
 //! and the words fall back to the guarantee's rule where the history proves nothing about the value.
 
-use wrack_guarantees::phrase;
+use wrack_guarantees::{Code, phrase};
 use wrack_history::gate::Unit;
 use wrack_history::{Anomaly, Judgement, Operation, Outcome, Run, Value};
 
@@ -61,12 +61,12 @@ fn must_see(run: &Run, anomaly: &Anomaly, read: &Operation, earlier: &Operation)
         return false;
     }
     let is_change = !run.functions.only_reads(earlier);
-    match anomaly.code.as_str() {
-        "LIN" | "SETFULL" => true,
-        "LOST" | "LUPD" | "SUM" => is_change,
-        "RYW" => is_change && earlier.session == read.session,
-        "MR" => !is_change && earlier.session == read.session,
-        "STALE" | "DELTA" => {
+    match Code::of(&anomaly.code) {
+        Code::Lin | Code::Setfull => true,
+        Code::Lost | Code::Lupd | Code::Sum => is_change,
+        Code::Ryw => is_change && earlier.session == read.session,
+        Code::Mr => !is_change && earlier.session == read.session,
+        Code::Stale | Code::Delta => {
             let margin = judgement(run, anomaly).and_then(|judgement| judgement.margin);
             let age_ns = read.invoke.ns.saturating_sub(earlier.complete.ns);
             is_change
@@ -151,40 +151,40 @@ fn is_failed_test(run: &Run, anomaly: &Anomaly) -> bool {
 
 /// What the guarantee of an anomaly requires, in a few words that hold for each of its violations.
 pub fn of_guarantee(run: &Run, anomaly: &Anomaly) -> String {
-    let rule = match anomaly.code.as_str() {
-        "AGREE" => "the same change on every node",
-        "ASSERT" if is_failed_test(run, anomaly) => "the test to pass",
-        "ASSERT" => "the assertion to hold",
-        "ATOM" => "all to commit, or none",
-        "AUD" => "one retained entry per change",
-        "AUTHZ" => "access to be denied",
-        "BLOCK" => "a commit or an abort in time",
-        "CAUS" => "causes to be visible before their effects",
-        "CONS" => "the totals to match",
-        "CONV" | "SEC" => "the same value on every replica",
-        "CRDT" => "each update to count once",
-        "DELTA" | "KST" | "STALE" => "a more recent value",
-        "DRIFT" => "the copy to match its source",
-        "DUP" => "at most one effect, and none if refused",
-        "EXIT" => "the process to keep running",
-        "LIN" | "SEQ" => return "no order of the operations gives this result".into(),
-        "LIVE" | "RETRY" => "requests to succeed again",
-        "LOST" | "SETFULL" => "acknowledged writes to survive",
-        "LUPD" => "each update to build on the previous one",
-        "MISS" => "it to be applied",
-        "MONO" => "versions never to go back",
-        "MR" => "nothing older than the previous read",
-        "MW" => "the client's writes in order",
-        "ORD" => "the order of the source",
-        "ORPH" if run.service_map.is_some() => "its write to survive in the store",
-        "ORPH" => "it to be cleaned up",
-        "OVER" => return "expected no more sales than stock".into(),
-        "PHANTOM" => "a value that had been written",
-        "RYW" => "the client's own write, or newer",
-        "SAGA" => "all steps to be done, or all undone",
-        "SPLIT" => "the write to be rejected",
-        "UNIQ" => "a new identifier",
-        code => return format!("violates {}", text::name_of(code)),
+    let rule = match Code::of(&anomaly.code) {
+        Code::Agree => "the same change on every node",
+        Code::Assert if is_failed_test(run, anomaly) => "the test to pass",
+        Code::Assert => "the assertion to hold",
+        Code::Atom => "all to commit, or none",
+        Code::Aud => "one retained entry per change",
+        Code::Authz => "access to be denied",
+        Code::Block => "a commit or an abort in time",
+        Code::Caus => "causes to be visible before their effects",
+        Code::Cons => "the totals to match",
+        Code::Conv | Code::Sec => "the same value on every replica",
+        Code::Crdt => "each update to count once",
+        Code::Delta | Code::Kst | Code::Stale => "a more recent value",
+        Code::Drift => "the copy to match its source",
+        Code::Dup => "at most one effect, and none if refused",
+        Code::Exit => "the process to keep running",
+        Code::Lin | Code::Seq => return "no order of the operations gives this result".into(),
+        Code::Live | Code::Retry => "requests to succeed again",
+        Code::Lost | Code::Setfull => "acknowledged writes to survive",
+        Code::Lupd => "each update to build on the previous one",
+        Code::Miss => "it to be applied",
+        Code::Mono => "versions never to go back",
+        Code::Mr => "nothing older than the previous read",
+        Code::Mw => "the client's writes in order",
+        Code::Ord => "the order of the source",
+        Code::Orph if run.service_map.is_some() => "its write to survive in the store",
+        Code::Orph => "it to be cleaned up",
+        Code::Over => return "expected no more sales than stock".into(),
+        Code::Phantom => "a value that had been written",
+        Code::Ryw => "the client's own write, or newer",
+        Code::Saga => "all steps to be done, or all undone",
+        Code::Split => "the write to be rejected",
+        Code::Uniq => "a new identifier",
+        _ => return format!("violates {}", text::name_of(&anomaly.code)),
     };
     let bound = judgement(run, anomaly).and_then(|judgement| judgement.bound.as_ref());
     let bound = bound.map(|bound| format!(" (limit: {})", text::label(bound)));

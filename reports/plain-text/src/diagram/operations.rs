@@ -1,7 +1,7 @@
 //! The requests and responses of an anomaly's operations, as rows of its diagram.
 
-use wrack_guarantees::phrase;
 use wrack_guarantees::profile::Needs;
+use wrack_guarantees::{Code, phrase};
 use wrack_history::diagram::{Lane, Row, Shape};
 use wrack_history::sort::OrderBy;
 use wrack_history::value::short;
@@ -81,7 +81,8 @@ fn dated<'a>(run: &'a Run, anomaly: &Anomaly) -> Option<&'a Operation> {
     if profile.is_liveness {
         return None;
     }
-    let needs_read = profile.needs == Needs::Facts || matches!(&*anomaly.code, "LOST" | "SETFULL");
+    let needs_read = profile.needs == Needs::Facts
+        || matches!(Code::of(&anomaly.code), Code::Lost | Code::Setfull);
     let mut answered = named(run, anomaly);
     answered.retain(|operation| {
         operation.is_ok() && (!needs_read || run.functions.only_reads(operation))

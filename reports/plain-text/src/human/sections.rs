@@ -1,5 +1,6 @@
 //! The lines of the sections in the report of a run.
 
+use wrack_guarantees::Code;
 use wrack_history::action::outcome::{ActionOutcome, ActionStatus};
 use wrack_history::alert::Alert;
 use wrack_history::event::EventKind;
@@ -140,7 +141,7 @@ pub(super) fn guarantees(run: &Run, verdict: Verdict) -> impl Iterator<Item = Li
 pub(super) fn staleness(run: &Run) -> impl Iterator<Item = Line> {
     let valid = run.judgements.iter().filter(|judgement| judgement.verdict == Verdict::Valid);
     valid
-        .filter(|one| matches!(one.code.as_str(), "STALE" | "DELTA" | "TIER"))
+        .filter(|one| matches!(Code::of(&one.code), Code::Stale | Code::Delta | Code::Tier))
         .map(|judgement| guarantee(run, judgement))
 }
 

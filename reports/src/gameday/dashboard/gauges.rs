@@ -1,5 +1,6 @@
 //! The charts of lag, staleness and what nodes report.
 
+use wrack_guarantees::Code;
 use wrack_history::fact::Incident;
 use wrack_history::picture::Series;
 use wrack_history::{Run, duration};
@@ -44,7 +45,8 @@ pub(super) fn lag(run: &Run, intervals: Intervals) -> [Chart; 3] {
 }
 
 pub(super) fn staleness(run: &Run, intervals: Intervals) -> Chart {
-    let promise = run.judgements.iter().find(|one| matches!(&*one.code, "STALE" | "DELTA"));
+    let promise =
+        run.judgements.iter().find(|one| matches!(Code::of(&one.code), Code::Stale | Code::Delta));
     let both = [(Gauge::Staleness, "reads"), (Gauge::ConsumerStaleness, "consumer")].into_iter();
     Chart {
         title: "Staleness",

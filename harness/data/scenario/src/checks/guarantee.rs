@@ -4,6 +4,7 @@
 //! What the designs and workloads of users record and return is not known, so theirs are accepted.
 //! With `beyond_model`, the guarantees of the design itself are accepted for any workload.
 
+use wrack_guarantees::Code;
 use wrack_guarantees::profile::Needs;
 use wrack_history::catalogue::{DesignInfo, WorkloadInfo};
 use wrack_history::load::Workload;
@@ -92,9 +93,9 @@ fn reads_values(code: &str) -> bool {
     let profile = wrack_guarantees::profile(code);
     let is_built_in = wrack_guarantees::built_in(code).is_some();
     is_built_in
-        && code != "AUTHZ"
+        && code != Code::Authz
         && !profile.is_liveness
-        && (profile.needs != Needs::Facts || code == "KST")
+        && (profile.needs != Needs::Facts || code == Code::Kst)
 }
 
 impl<'a> Pair<'a> {
@@ -165,10 +166,10 @@ impl<'a> Pair<'a> {
     fn applies(&self, code: &str) -> Option<bool> {
         let calls = |function| self.functions.contains(&function);
         let has_model = !["charge", "read-bounded", "read-cached"].into_iter().any(calls);
-        let is_observed = match code {
-            "LIN" | "SEQ" => has_model,
-            "LOST" | "SETFULL" => !calls("contains"),
-            "ORPH" => self.reference().is_empty() || calls("add"),
+        let is_observed = match Code::of(code) {
+            Code::Lin | Code::Seq => has_model,
+            Code::Lost | Code::Setfull => !calls("contains"),
+            Code::Orph => self.reference().is_empty() || calls("add"),
             _ => true,
         };
         Some(
@@ -184,16 +185,16 @@ impl<'a> Pair<'a> {
             designs.contains(&design) && codes.contains(&code)
         };
         let has = |(designs, other): &(&[&str], &str)| designs.contains(&design) && *other == code;
-        match code {
+        match Code::of(code) {
             _ if self.design.guarantees.contains(&code)
                 || design.is_empty()
-                || code == "ASSERT" =>
+                || code == Code::Assert =>
             {
                 true
             }
             _ if OF_EFFECTS.contains(&code) => !WITHOUT_EFFECTS.iter().any(lacks),
             // Only a design that promises it gets a final reader for each replica.
-            "CONV" => false,
+            Code::Conv => false,
             _ => {
                 wrack_guarantees::profile(code).needs != Needs::Facts
                     || ALSO_RECORDED.iter().any(has)

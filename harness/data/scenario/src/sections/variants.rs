@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use wrack_guarantees::{EXIT, WATCH};
+use wrack_guarantees::{Code, EXIT, WATCH};
 use wrack_history::catalogue::{DesignInfo, VariantInfo};
 use wrack_history::{Settings, SmolStr};
 
@@ -223,7 +223,7 @@ fn judge_promised(code: &str, span: Span, scope: &Scope) -> Result<(), ParseErro
     let of_members = code == EXIT && scope.system.as_ref().is_some_and(System::starts_members)
         || code == WATCH && scope.system.as_ref().is_some_and(|it| it.client.watch.is_some());
     // Damaged data is found in every running system.
-    let of_members = of_members || code == "PHANTOM" && scope.system.is_some();
+    let of_members = of_members || code == Code::Phantom && scope.system.is_some();
     let by_design = design.guarantees.contains(&code) || code == ALWAYS_JUDGED || of_members;
     if by_design || scope.promised.iter().any(|promised| promised == code) {
         return Ok(());

@@ -1,5 +1,6 @@
 //! A copy that a change had not reached: was the change acknowledged too early, or the read served too soon?
 
+use wrack_checkers::Code;
 use wrack_history::slice::Finding;
 use wrack_history::{Fact, NodeIndex, Operation};
 
@@ -394,12 +395,12 @@ impl<'a> Miss<'a> {
 
 /// Whether the broken guarantee is a bound on staleness, which allows a change to arrive after its acknowledgement.
 fn allows_lag(tracer: &Tracer<'_>) -> bool {
-    matches!(tracer.anomaly.code.as_str(), "STALE" | "DELTA" | "KST" | "TIER")
+    matches!(Code::of(&tracer.anomaly.code), Code::Stale | Code::Delta | Code::Kst | Code::Tier)
 }
 
 /// Whether the broken guarantee allows a change to arrive late, as long as it arrives.
 fn allows_lag_or_repair(tracer: &Tracer<'_>) -> bool {
-    allows_lag(tracer) || matches!(tracer.anomaly.code.as_str(), "CONV" | "CRDT")
+    allows_lag(tracer) || matches!(Code::of(&tracer.anomaly.code), Code::Conv | Code::Crdt)
 }
 
 /// Successful operations like this one, from the traced part of the run.

@@ -1,5 +1,6 @@
 //! A node reported a fact that contradicts an earlier one.
 
+use wrack_checkers::Code;
 use wrack_history::fact::Reported;
 use wrack_history::slice::{Finding, Transfer};
 use wrack_history::{Fact, FactRecord, Operation, Outcome};
@@ -32,7 +33,7 @@ pub(super) fn follow<'a>(
         (_, Some((earlier, first))) if is_repeat(&record.fact, &earlier.fact) => {
             repeated::follow(tracer, [first, step], operation)
         }
-        (Fact::Effect { .. }, Some((_, first))) if tracer.anomaly.code == "ORD" => {
+        (Fact::Effect { .. }, Some((_, first))) if tracer.anomaly.code == Code::Ord => {
             return ordering::follow(tracer, [first, step], [other?, operation?]);
         }
         (
@@ -69,7 +70,7 @@ pub(super) fn follow<'a>(
             follow_unwanted_effect(tracer, step, operation?)
         }
         // Effects that together exceed a limit do not contradict each other.
-        (Fact::Effect { .. }, _) if tracer.anomaly.code == "OVER" => return None,
+        (Fact::Effect { .. }, _) if tracer.anomaly.code == Code::Over => return None,
         (Fact::Effect { .. }, Some(_)) => {
             other.and_then(|other| storage::broken_promise(tracer, other, step))
         }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wrack_checkers::Code;
 use wrack_history::fact::UpdateName;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Fact, FactRecord, NodeIndex, Operation, SmolStr, Value};
@@ -20,7 +21,7 @@ const RESENT_NS: u64 = 200 * wrack_history::duration::MILLISECOND;
 /// A replica's value is not what its updates add up to, or depends on their order. `None` if the key has no merges.
 pub(super) fn follow(tracer: &Tracer<'_>) -> Option<Conclusion> {
     let (flow, anomaly) = (tracer.flow, tracer.anomaly);
-    if !matches!(anomaly.code.as_str(), "SEC" | "CRDT" | "CONV") {
+    if !matches!(Code::of(&anomaly.code), Code::Sec | Code::Crdt | Code::Conv) {
         return None;
     }
     let run = flow.timeline.run;
@@ -274,7 +275,7 @@ impl<'a> Object<'a> {
     fn reordered(&self, tracer: &Tracer<'_>, nodes: &[NodeIndex]) -> Option<Conclusion> {
         let &[one, other] = nodes else { return None };
         // Only different states after the same updates show that the order mattered.
-        let has_diverged = tracer.anomaly.code == "SEC" || {
+        let has_diverged = tracer.anomaly.code == Code::Sec || {
             let updates = |node| {
                 BTreeSet::from_iter(self.known(node, self.until_ns).into_iter().map(|(it, _)| it))
             };

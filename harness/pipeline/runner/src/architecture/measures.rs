@@ -1,6 +1,7 @@
 //! Runs checkers on one part or endpoint, for the metrics that count what they find.
 
 use wrack_checkers::Evidence;
+use wrack_guarantees::Code;
 use wrack_history::{FactRecord, Judgement, Run, Verdict};
 use wrack_scenario::slo::place::Measures;
 use wrack_scenario::{Objective, Scenario};
@@ -17,7 +18,7 @@ pub(crate) fn findings(scenario: &Scenario, objective: &Objective, run: &Run) ->
     let architecture = scenario.architecture.as_deref()?;
     let part = architecture.part_named(&objective.selection.place.as_ref()?.to_string())?;
     let Measures::Findings(code) = Measures::of(objective.metric) else { return None };
-    let view = if code == "DUP" {
+    let view = if code == Code::Dup {
         let writers = architecture.endpoints.iter().filter(|one| one.change_of(part).is_some());
         View::without_promise(scenario, code, part, writers.collect())?
     } else {

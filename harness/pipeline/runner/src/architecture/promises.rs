@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_architecture::{Architecture, Part};
 use wrack_checkers::profile::End;
 use wrack_checkers::{ANOMALIES_MAX, Evidence, extent};
+use wrack_guarantees::Code;
 use wrack_history::account::{Entry, Subject};
 use wrack_history::{Exhibit, Judgement, ScenarioKind, Verdict};
 use wrack_scenario::Scenario;
@@ -109,7 +110,7 @@ pub(super) fn judge_view(
         return undecided(view.code, OVERLAPPED);
     }
     let guarantee = wrack_checkers::by_code(view.code).expect("promises are built-in guarantees");
-    let mut judgement = if view.code == "ORPH" {
+    let mut judgement = if view.code == Code::Orph {
         orphans::judge(view, observed, evidence)
     } else {
         extent::counted(evidence, guarantee.judge(evidence, &view.settings))
@@ -160,7 +161,7 @@ pub(super) fn judge_part(
     for anomaly in &mut judgement.anomalies {
         let conflict = anomaly.conflict.get_or_insert_default();
         // The explanation of an orphan names both of its parts.
-        if anomaly.code != "ORPH" {
+        if anomaly.code != Code::Orph {
             anomaly.explanation += &format!(", at {place}");
         }
         conflict.part.get_or_insert_with(|| part.name.clone());

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use wrack_architecture::Architecture;
 use wrack_engines::engines::{self, Members};
+use wrack_guarantees::Code;
 use wrack_history::duration::SECOND;
 use wrack_parts::{Deployment, Member, Site};
 use wrack_sim::driver::{Doubt, Driver, Pending, Simulator, Start, Stopped};
@@ -65,7 +66,7 @@ fn start_nodes(
     let engine = engines::start(request.design.engine, start, members);
     let views = views(request.scenario);
     // A slow consumer or a redelivery can still repeat an effect long after the load.
-    let counts_effects = views.iter().any(|view| view.code == "DUP");
+    let counts_effects = views.iter().any(|view| view.code == Code::Dup);
     Box::new(Running {
         engine,
         deployment: Rc::clone(deployment),

@@ -13,6 +13,7 @@ use std::ops::Range;
 use wrack_architecture::store::shift_nodes;
 use wrack_architecture::{Architecture, Part, PartId, PublicEndpoint, Store};
 use wrack_checkers::{Derived, Evidence};
+use wrack_guarantees::Code;
 use wrack_history::action::own_role;
 use wrack_history::catalogue::defaults;
 use wrack_history::fact::Reported;
@@ -78,7 +79,7 @@ pub(super) fn all_views(scenario: &Scenario) -> Vec<View<'_>> {
             |endpoint| is_called(scenario, endpoint) && endpoint.change_of(id).is_some();
         // Replicas without updates have nothing to agree on.
         let is_tested =
-            |code: &&str| *code != "SEC" || architecture.endpoints.iter().any(is_written);
+            |code: &&str| *code != Code::Sec || architecture.endpoints.iter().any(is_written);
         let invariants = part.store().into_iter().flat_map(Store::invariants).filter(is_tested);
         views.extend(invariants.map(|code| view(code, id, &Settings::default())));
     }
@@ -114,17 +115,17 @@ impl<'a> View<'a> {
 
     /// Whether the promise is about the state after all work is done.
     pub(super) fn needs_the_end(&self) -> bool {
-        matches!(self.code, "CONV" | "LOST" | "MISS" | "ORPH")
+        matches!(Code::of(self.code), Code::Conv | Code::Lost | Code::Miss | Code::Orph)
     }
 
     /// Whether a violation is certain even if work is still pending. No backlog brings back a write that a failover has lost.
     pub(super) fn is_broken_for_good(&self) -> bool {
         let has_failovers = self.subject().store().is_some_and(Store::can_undo_effects);
-        self.code == "LOST" && has_failovers && !self.is_only_read_in_the_end()
+        self.code == Code::Lost && has_failovers && !self.is_only_read_in_the_end()
     }
 
     pub(super) fn has_final_reads(&self) -> bool {
-        matches!(self.code, "CONV" | "LOST")
+        matches!(Code::of(self.code), Code::Conv | Code::Lost)
     }
 
     /// What the mix lacks to test the promise, if anything.
@@ -240,11 +241,13 @@ impl<'a> View<'a> {
     fn as_write(&self, operation: &Operation, endpoint: &PublicEndpoint) -> Option<Operation> {
         let change = endpoint.change_of(self.part)?;
         let is_promised = self.is_promised_by(endpoint);
-        if !is_promised && matches!(self.code, "DUP" | "MISS" | "ORPH") {
+        if !is_promised && matches!(Code::of(self.code), Code::Dup | Code::Miss | Code::Orph) {
             return None;
         }
         let is_relied_on = change.is_certain && (is_promised || self.is_about_reads());
-        let is_open = operation.is_ok() && !is_relied_on && !matches!(self.code, "DUP" | "ORPH");
+        let is_open = operation.is_ok()
+            && !is_relied_on
+            && !matches!(Code::of(self.code), Code::Dup | Code::Orph);
         let mut write = Operation {
             function: self.subject().store().map_or("write", Store::write_function).into(),
             outcome: if is_open { Outcome::Info } else { operation.outcome },
@@ -271,7 +274,7 @@ impl<'a> View<'a> {
         let is_dead_letter =
             |record: &FactRecord| matches!(record.fact, Fact::Reported(Reported::DeadLettered(_)));
         let translate = |record: &FactRecord| match inside(self.subject(), record) {
-            None if self.code == "MISS" && is_dead_letter(record) => {
+            None if self.code == Code::Miss && is_dead_letter(record) => {
                 let node = record.node.wrapping_sub(self.subject().nodes.start);
                 Some(FactRecord { node, ..record.clone() })
             }

@@ -1,6 +1,7 @@
 //! Whether a history contains what a guarantee needs. If not, the guarantee is not judged.
 
 use wrack_checkers::{is_of_sessions, level_names, vacuity};
+use wrack_guarantees::Code;
 use wrack_guarantees::sequential::Specification;
 use wrack_history::catalogue::ParameterKind;
 use wrack_history::check::Recording;
@@ -19,7 +20,7 @@ pub(super) fn has_duration((guarantee, settings): &Asked) -> bool {
     let mut durations =
         guarantee.info.parameters.iter().filter(|one| matches!(one.kind, ParameterKind::Duration));
     // Other guarantees measure a duration even if it has no bound.
-    durations.any(|one| guarantee.info.code != "QUEUE" || settings.duration(one.name).is_some())
+    durations.any(|one| guarantee.info.code != Code::Queue || settings.duration(one.name).is_some())
 }
 
 /// The properties of a history on which guarantees depend.
@@ -52,7 +53,8 @@ impl Properties<'_> {
                 self.functions.join(", ")
             ));
         }
-        let measures = has_duration(asked) || self.model_measures && guarantee.info.code == "LIN";
+        let measures =
+            has_duration(asked) || self.model_measures && guarantee.info.code == Code::Lin;
         self.no_times.clone().filter(|_| measures)
     }
 }
@@ -74,7 +76,7 @@ pub(super) fn doubt_vacuous(
 /// Whether only an observation can violate a guarantee. Other guarantees may use a result that the
 /// model ignores.
 fn needs_reads(code: &str) -> bool {
-    matches!(code, "LIN" | "DELTA" | "SEQ" | "CAUS" | "PHANTOM")
+    matches!(Code::of(code), Code::Lin | Code::Delta | Code::Seq | Code::Caus | Code::Phantom)
         || is_of_sessions(code)
         || level_names().any(|(_, level)| level == code)
 }

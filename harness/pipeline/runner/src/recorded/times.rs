@@ -1,6 +1,7 @@
 //! Makes a verdict unknown if it rests on times that may have been misread, or that order nothing.
 
 use wrack_checkers::profile::Needs;
+use wrack_guarantees::Code;
 use wrack_history::check::{Assumption, Check, DOUBT, OTHER_UNIT, Recording};
 use wrack_history::duration::{self, MICROSECOND};
 use wrack_history::{Judgement, Moment, Value, Verdict};
@@ -58,7 +59,7 @@ pub(super) fn doubt_coarse(check: &mut Check, question: &Question<'_>, model_mea
         let has_bound =
             question.guarantees.iter().any(|one| one.0.info.code == code && has_duration(one));
         let needs_order = wrack_checkers::profile(code).needs != Needs::Sessions;
-        if has_bound || model_measures && code == "LIN" {
+        if has_bound || model_measures && code == Code::Lin {
             *judgement = Judgement::new(code);
             judgement.doubt(&doubt.words);
         } else if needs_order

@@ -4,6 +4,7 @@
 //! short. Every second cycle has only short runs. In the other cycles, the lengths of a theme go 1, 2, 1, 4, 1, 2, 1, 8 …, so that each gets the same time (Luby, Sinclair and Zuckerman,
 //! "Optimal speedup of Las Vegas algorithms", 1993).
 
+use wrack_guarantees::Code;
 use wrack_history::catalogue::DesignInfo;
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::load::Workload;
@@ -146,8 +147,10 @@ pub(super) fn last_restart(
     design: &DesignInfo,
     (seed, seed_theme): (u64, SeedTheme),
 ) -> Option<ScheduledFault> {
-    let is_durable =
-        design.guarantees.iter().any(|code| matches!(*code, "LIN" | "LOG" | "LOST" | "QUEUE"));
+    let is_durable = design
+        .guarantees
+        .iter()
+        .any(|code| matches!(Code::of(code), Code::Lin | Code::Log | Code::Lost | Code::Queue));
     let is_wanted = seed_theme.theme == Theme::Burst
         || seed_theme.theme == Theme::Operators
             && stream(seed, "last restart", 2).chance(RESTART_AFTER_ACTION_PER_MILLION)

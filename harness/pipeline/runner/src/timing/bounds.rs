@@ -1,6 +1,7 @@
 //! The bounds of guarantees that a scenario does not state. They follow from its settings, and are at least their defaults.
 
 use wrack_checkers::Evidence;
+use wrack_guarantees::Code;
 use wrack_history::catalogue::DesignInfo;
 use wrack_history::derived_timer::{DerivedTimer, TimerName, TimerReason};
 use wrack_history::duration::{MILLISECOND, SECOND};
@@ -34,7 +35,7 @@ const BACKLOG_LOADS_MAX: u64 = 10;
 
 /// Whether the scenario states this bound, which makes it a requirement.
 pub(super) fn is_stated(scenario: &Scenario, code: &str, name: &str) -> bool {
-    let is_of_endpoint = scenario.architecture.is_some() && code == "STALE";
+    let is_of_endpoint = scenario.architecture.is_some() && code == Code::Stale;
     is_of_endpoint
         || scenario
             .guarantees
@@ -119,8 +120,8 @@ pub(crate) fn judge(
     let usual_ns = service_ns(request).max(default_ns);
     let extended_ns = usual_ns.max(of_slo_ns);
     let within = |ns| checker(evidence, &settings.clone().with("within", Setting::Duration(ns)));
-    let (mut again, bound_ns) = match code {
-        "LIVE" => {
+    let (mut again, bound_ns) = match Code::of(code) {
+        Code::Live => {
             let mut late = wrack_checkers::judge_late_progress(evidence, extended_ns);
             if late.verdict == Verdict::Unknown {
                 let short = || {
@@ -132,7 +133,7 @@ pub(crate) fn judge(
             }
             (late, extended_ns)
         }
-        "RETRY" => (within(extended_ns), extended_ns),
+        Code::Retry => (within(extended_ns), extended_ns),
         _ if request.has_overtime && CLEAN_UPS.contains(&code) => {
             let bound_ns = clean_up_ns(request).max(default_ns);
             (within(bound_ns), bound_ns)

@@ -3,6 +3,7 @@
 //! Most runs need no such wait, and it would do harm: it takes time, and lets data with a time to live expire.
 
 use wrack_checkers::profile::End;
+use wrack_guarantees::Code;
 use wrack_history::duration::SECOND;
 use wrack_history::{Judgement, Settings, SmolStr, Verdict};
 use wrack_sim::driver::Doubt;
@@ -81,7 +82,7 @@ fn may_help(request: &RunRequest<'_>, record: &Record, judgements: &[Judgement])
     failed.any(|Judgement { code, verdict, .. }| {
         let depends_on_the_end = match verdict {
             Verdict::Invalid => is_about_the_end(code),
-            _ => request.scenario.final_reads && (is_about_the_end(code) || code == "LIVE"),
+            _ => request.scenario.final_reads && (is_about_the_end(code) || code == Code::Live),
         };
         is_open(code) || depends_on_the_end && !had_their_chance(request)
     })

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use wrack_guarantees::Code;
 use wrack_history::{Anomaly, Run, Seed, SmolStr};
 use wrack_plain_text::asserted;
 
@@ -37,7 +38,7 @@ impl Signature {
 
     /// What it has in common with those of other runs.
     pub(super) fn kind(&self) -> Kind {
-        (self.code.clone(), (self.code == "ASSERT").then(|| self.shape.clone()))
+        (self.code.clone(), (self.code == Code::Assert).then(|| self.shape.clone()))
     }
 }
 

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use wrack_checkers::explanation::is_excess;
 use wrack_checkers::extent;
+use wrack_guarantees::Code;
 use wrack_history::account::{Entry, Subject};
 use wrack_history::action::outcome::ActionStatus;
 use wrack_history::event::late_recovery_ns;
@@ -222,7 +223,7 @@ fn violations(judgement: &Judgement, too_many: bool) -> u64 {
 }
 
 fn only_collapsed(run: &Run) -> bool {
-    let liveness = run.judgements.iter().filter(|judgement| judgement.code == "LIVE");
+    let liveness = run.judgements.iter().filter(|judgement| judgement.code == Code::Live);
     let mut failed = liveness.filter(|judgement| judgement.verdict != Verdict::Valid).peekable();
     failed.peek().is_some()
         && failed

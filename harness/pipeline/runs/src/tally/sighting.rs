@@ -7,6 +7,7 @@ use wrack_checkers::EXIT;
 use wrack_checkers::explanation::is_excess;
 use wrack_explain::narrator::Timeline;
 use wrack_explain::narrator::cause::suspects::{self, Suspect};
+use wrack_guarantees::Code;
 use wrack_history::event::{Event, Exit};
 pub use wrack_history::fault_kind::Family;
 use wrack_history::{Anomaly, NodeIndex, Run, SmolStr};
@@ -19,7 +20,8 @@ const ASSERT: &str = "ASSERT";
 /// The last line of a log that has none of these may be there by chance.
 const OF_ERRORS: [&str; 6] = ["assert", "corrupt", "error", "exception", "fatal", "panic"];
 /// The guarantees that report lost data.
-const OF_LOSSES: [&str; 7] = ["CONS", "LOG", "LOST", "MISS", "QUEUE", "SETFULL", "SUM"];
+const OF_LOSSES: [Code; 7] =
+    [Code::Cons, Code::Log, Code::Lost, Code::Miss, Code::Queue, Code::Setfull, Code::Sum];
 const NAME_CHARS_MAX: usize = 100;
 
 /// What broke.
@@ -47,9 +49,9 @@ impl Breach {
     /// Whether this is a duplicate and the other one a loss, or the reverse.
     pub(super) fn is_opposite_of(&self, other: &Self) -> bool {
         [(self, other), (other, self)].into_iter().any(|(excess, loss)| {
-            (excess.too_many == Some(true) || excess.code == "DUP")
+            (excess.too_many == Some(true) || excess.code == Code::Dup)
                 && loss.too_many == Some(false)
-                && OF_LOSSES.contains(&loss.code.as_str())
+                && OF_LOSSES.contains(&Code::of(&loss.code))
         })
     }
 

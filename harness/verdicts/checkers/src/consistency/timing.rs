@@ -39,7 +39,7 @@ use crate::isolation::is_level;
 use crate::support::anomaly::{anomaly_among, conflict_among};
 use crate::support::changes::Kind;
 use crate::support::words::{list, told};
-use crate::{Evidence, Guarantee, Levels, levels_beside, profile, sessions};
+use crate::{Code, Evidence, Guarantee, Levels, levels_beside, profile, sessions};
 use events::{Clock, Events};
 use search::{Answer, Certain};
 
@@ -191,7 +191,8 @@ impl Rough<'_, '_> {
             self.explain_times(&mut loose, None);
             return measured_as(loose, &exact);
         }
-        let is_atomic = code == "LIN" || code == "DELTA" && Kind::of(self.evidence).is_none();
+        let is_atomic =
+            code == Code::Lin || code == Code::Delta && Kind::of(self.evidence).is_none();
         let is_searched = is_valid(&loose) && is_atomic;
         let answer = is_searched.then(|| self.search(&history, &loose, &exact));
         if answer == Some(Answer::Order) {
@@ -285,7 +286,7 @@ impl Rough<'_, '_> {
 
     /// Decides LIN, or DELTA with the bound of its judgement, in the certain order.
     fn search(&self, history: &History, loose: &Judgement, exact: &Judgement) -> Answer {
-        let bound = loose.bound.as_deref().filter(|_| loose.code == "DELTA");
+        let bound = loose.bound.as_deref().filter(|_| loose.code == Code::Delta);
         let earlier_ns = bound.map(|bound| duration::parse(bound).expect("it was formatted"));
         if earlier_ns.is_none()
             && let Some(answer) =
@@ -373,7 +374,8 @@ fn is_valid(judgement: &Judgement) -> bool {
 
 /// Reports the staleness at the recorded times, because extended operations can understate it.
 fn measured_as(mut judgement: Judgement, exact: &Judgement) -> Judgement {
-    if matches!(judgement.code.as_str(), "DELTA" | "STALE") && judgement.observed != exact.observed
+    if matches!(Code::of(&judgement.code), Code::Delta | Code::Stale)
+        && judgement.observed != exact.observed
     {
         judgement.observed =
             exact.observed.as_ref().map(|observed| format!("at the recorded times: {observed}"));

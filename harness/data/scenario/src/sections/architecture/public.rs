@@ -7,6 +7,7 @@ use wrack_architecture::{
     Action, Change, DataFlow, EndpointId, EndpointPromise, Flows, Part, PartId, PartKind,
     PublicEndpoint, Trigger,
 };
+use wrack_guarantees::Code;
 use wrack_history::{Setting, Settings, SmolStr};
 
 use super::name_of;
@@ -278,7 +279,8 @@ fn unclear<'a>(
     notes: &Notes,
 ) -> Vec<EndpointPromise> {
     let mut promises = Vec::new();
-    for written in written.filter(|one| matches!(one.code, "DUP" | "MISS") && one.parts.is_empty())
+    for written in written
+        .filter(|one| matches!(Code::of(one.code), Code::Dup | Code::Miss) && one.parts.is_empty())
     {
         for &part in notes.unclear_externals.iter().filter(|part| flow.externals.contains(part)) {
             promises.push(EndpointPromise {
@@ -398,7 +400,7 @@ impl PromiseChecker<'_> {
         if !written.parts.is_empty() {
             return Ok(written.parts.clone());
         }
-        if written.code == "ORPH" {
+        if written.code == Code::Orph {
             let help = "list the parts that must have no orphans, such as [\"search\"]";
             return Err(ParseError::new(
                 written.span.clone(),
@@ -410,9 +412,9 @@ impl PromiseChecker<'_> {
         // `true` stands for every part that the promise is meant for, so a part that cannot be checked is an error.
         let is_meant = |change: &&Change| {
             let part = &self.parts[change.part.0];
-            match written.code {
-                "LOST" => part.store().is_some() && !change.is_async,
-                "CONV" => part.store().is_some_and(|store| store.is_leaderless()),
+            match Code::of(written.code) {
+                Code::Lost => part.store().is_some() && !change.is_async,
+                Code::Conv => part.store().is_some_and(|store| store.is_leaderless()),
                 _ => part.store().is_some() || matches!(part.kind, PartKind::External { .. }),
             }
         };
@@ -423,9 +425,9 @@ impl PromiseChecker<'_> {
                 .help("list only the other parts, as in [\"db\"]"));
         }
         if meant.is_empty() {
-            return Err(written.cannot_be_checked(match written.code {
-                "LOST" => format!("`{name}` writes no store before it answers"),
-                "CONV" => format!("`{name}` writes no store with the design `crdt`"),
+            return Err(written.cannot_be_checked(match Code::of(written.code) {
+                Code::Lost => format!("`{name}` writes no store before it answers"),
+                Code::Conv => format!("`{name}` writes no store with the design `crdt`"),
                 _ => format!(
                     "`{name}` changes no store, and no external dependency with `effects = true`"
                 ),
@@ -443,22 +445,26 @@ impl PromiseChecker<'_> {
         let has_effects =
             matches!(part.kind, PartKind::External { .. }) || store.is_some() && !is_leaderless;
         let first_store = self.endpoint.first_store(self.parts);
-        Some(match code {
-            "LOST" if store.is_none() => format!("`{name}` is not a store"),
-            "CONV" if !is_leaderless => format!("`{name}` is not a store with the design `crdt`"),
-            "DUP" | "MISS" | "ORPH" if !has_effects => {
+        Some(match Code::of(code) {
+            Code::Lost if store.is_none() => format!("`{name}` is not a store"),
+            Code::Conv if !is_leaderless => {
+                format!("`{name}` is not a store with the design `crdt`")
+            }
+            Code::Dup | Code::Miss | Code::Orph if !has_effects => {
                 format!("`{name}` keeps no record of single effects")
             }
-            "LOST" | "MISS" if !change.is_certain => {
+            Code::Lost | Code::Miss if !change.is_certain => {
                 format!(
                     "only some requests change `{name}`, because of a `share`, a `fallback` or a balancer"
                 )
             }
-            "DUP" if change.is_repeated => format!("several steps of one request change `{name}`"),
-            "ORPH" if first_store.is_none() => {
+            Code::Dup if change.is_repeated => {
+                format!("several steps of one request change `{name}`")
+            }
+            Code::Orph if first_store.is_none() => {
                 format!("`{}` writes no store that records its effects", self.endpoint.name)
             }
-            "ORPH" if first_store == Some(change.part) => {
+            Code::Orph if first_store == Some(change.part) => {
                 format!("`{name}` is the store that the others are compared with")
             }
             _ => return None,

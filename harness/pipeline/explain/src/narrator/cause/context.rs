@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use wrack_checkers::EXIT;
+use wrack_checkers::{Code, EXIT};
 use wrack_history::event::{LogEntry, LogLine};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::picture::{Anchor, AnchorKind};
@@ -185,7 +185,7 @@ impl<'a> AnomalyContext<'a> {
         };
         let mut changes = Vec::from_iter(self.changes.iter().rev().copied());
         // The headline names the first of the writes that a node lost together.
-        if self.anomaly.code == "LOST" && self.read.is_none() {
+        if self.anomaly.code == Code::Lost && self.read.is_none() {
             changes.order_by(|change| self.anomaly.operations.first() != Some(&change.id));
         }
         changes

@@ -1,6 +1,6 @@
 //! Violations that no client sees: the fact that breaks the guarantee, and the earlier fact that it contradicts.
 
-use wrack_checkers::{EXIT, phrase, replica_value};
+use wrack_checkers::{Code, EXIT, phrase, replica_value};
 use wrack_history::conflict::Exhibit;
 use wrack_history::diagram::{Row, Tone};
 use wrack_history::fact::place;
@@ -23,7 +23,7 @@ impl<'a> Builder<'a> {
             _ => None,
         };
         let is_repeat = earlier.is_some_and(|earlier| {
-            self.anomaly.code == "DUP" && earlier.fact.operation() == witness.fact.operation()
+            self.anomaly.code == Code::Dup && earlier.fact.operation() == witness.fact.operation()
         });
         let label = self.fact_label(witness) + if is_repeat { " again" } else { "" };
         let expected = self.expected(witness, earlier);
@@ -65,8 +65,8 @@ impl<'a> Builder<'a> {
     fn expected(&self, witness: &FactRecord, earlier: Option<&FactRecord>) -> Option<String> {
         let earlier = earlier?;
         let words = match &earlier.fact {
-            Fact::Effect { .. } if self.anomaly.code == "DUP" => "only once".into(),
-            Fact::Effect { .. } if self.anomaly.code == "ORD" => {
+            Fact::Effect { .. } if self.anomaly.code == Code::Dup => "only once".into(),
+            Fact::Effect { .. } if self.anomaly.code == Code::Ord => {
                 format!("before {}", phrase::call(self.operation(earlier)?))
             }
             Fact::Accepted { epoch, writer, .. } => {

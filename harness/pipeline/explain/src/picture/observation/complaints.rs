@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_checkers::extent::stale_reads;
 use wrack_checkers::profile::End;
-use wrack_checkers::{Evidence, orphans, owing_an_effect};
+use wrack_checkers::{Code, Evidence, orphans, owing_an_effect};
 use wrack_history::duration::SECOND;
 use wrack_history::extent::{Extent, Mark};
 use wrack_history::sort::OrderBy;
@@ -22,14 +22,14 @@ pub(super) fn find(run: &Run, evidence: &Evidence<'_>, extents: &[Extent]) -> Ve
         let profile = wrack_checkers::profile(&extent.code);
         !profile.is_liveness
             && profile.end == End::Any
-            && extent.code != "ORPH"
-            && extent.code != "LIN"
+            && extent.code != Code::Orph
+            && extent.code != Code::Lin
     };
     let mut marks =
         Vec::from_iter(extents.iter().filter(is_noticed).flat_map(|extent| extent.marks.clone()));
     // The search for other violations of linearizability stops after an effort that depends on the whole run, so their
     // number cannot be compared between runs. They count only if nothing else shows the problem.
-    if let Some(linearizable) = extents.iter().find(|extent| extent.code == "LIN") {
+    if let Some(linearizable) = extents.iter().find(|extent| extent.code == Code::Lin) {
         marks.extend(stale_reads(evidence));
         if marks.is_empty() {
             marks.clone_from(&linearizable.marks);

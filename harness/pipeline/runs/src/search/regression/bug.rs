@@ -1,12 +1,13 @@
 //! Tells the anomaly of a regression from others.
 
+use wrack_guarantees::Code;
 use wrack_history::event::EventKind;
 use wrack_history::{Anomaly, Run, SmolStr, Verdict};
 use wrack_plain_text::asserted;
 use wrack_runner::Case;
 
 /// Runs of a system can lack a judgement of these if nothing violates them.
-const ALWAYS_CHECKED: [&str; 2] = ["ASSERT", "EXIT"];
+const ALWAYS_CHECKED: [Code; 2] = [Code::Assert, Code::Exit];
 
 pub(super) struct Bug<'a> {
     /// The code of its anomaly, if the file tells.
@@ -58,7 +59,8 @@ impl<'a> Bug<'a> {
     pub fn verdict(&self, run: &Run) -> Option<Verdict> {
         let Some(code) = self.code else { return Some(run.verdict) };
         let own = run.judgements.iter().find(|one| one.code == code).map(|own| own.verdict);
-        let is_implied = run.verdict == Verdict::Unknown || ALWAYS_CHECKED.contains(&code);
+        let is_implied =
+            run.verdict == Verdict::Unknown || ALWAYS_CHECKED.contains(&Code::of(code));
         own.or(is_implied.then_some(run.verdict))
     }
 

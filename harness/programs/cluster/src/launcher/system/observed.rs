@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_checkers::{Evidence, phrase};
+use wrack_guarantees::Code;
 use wrack_history::event::{Event, EventKind};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::FaultDetail;
@@ -133,7 +134,7 @@ pub(crate) fn name_members(record: &mut Record, judgements: &mut [Judgement]) {
     };
     for anomaly in judgements.iter_mut().flat_map(|judgement| &mut judgement.anomalies) {
         // The member that answered a retry is not the one that hangs.
-        if anomaly.code == "LIVE" && !anomaly.nodes.is_empty() {
+        if anomaly.code == Code::Live && !anomaly.nodes.is_empty() {
             continue;
         }
         let mut all: Vec<String> = anomaly.operations.iter().filter_map(told).collect();

@@ -1,5 +1,6 @@
 //! How long the final reads of a running system wait for acknowledged changes.
 
+use wrack_guarantees::Code;
 use wrack_history::Judgement;
 use wrack_history::duration::{SECOND, format};
 use wrack_history::event::{Event, EventKind, Settling};
@@ -11,17 +12,17 @@ use wrack_runner::judge::promises;
 const IF_LINEARIZABLE_NS: u64 = 10 * SECOND;
 
 /// The guarantees that a change breaks if it never arrives.
-const AWAITING: [&str; 6] = ["CONS", "LOG", "LOST", "MISS", "QUEUE", "SUM"];
+const AWAITING: [Code; 6] = [Code::Cons, Code::Log, Code::Lost, Code::Miss, Code::Queue, Code::Sum];
 
 /// The bound; `None` if nothing depends on whether all changes arrive.
 pub(super) fn bound_ns(request: &RunRequest<'_>) -> Option<u64> {
     let (system, promised) =
         (&super::subject(request).system, promises(request.scenario, request.design));
     let is_awaited = promised.iter().any(|(code, settings)| {
-        AWAITING.contains(&code.as_str())
+        AWAITING.contains(&Code::of(code))
             && settings.choice("delivery").as_deref() != Some("at-most-once")
     });
-    let usual_ns = match promised.iter().any(|(code, _)| code == "LIN") {
+    let usual_ns = match promised.iter().any(|(code, _)| code == Code::Lin) {
         true => IF_LINEARIZABLE_NS,
         false => super::patience::cheap_wait_ns(system),
     };
@@ -54,7 +55,7 @@ pub(crate) fn tell_wait(request: &RunRequest<'_>, events: &[Event], judgements: 
     });
     let Some((ended_ns, waited_ns)) = in_vain else { return };
     let (waited, bound) = (short_duration(waited_ns), format(bound_ns(request).unwrap_or(0)));
-    let awaiting = judgements.iter_mut().filter(|one| AWAITING.contains(&one.code.as_str()));
+    let awaiting = judgements.iter_mut().filter(|one| AWAITING.contains(&Code::of(&one.code)));
     for anomaly in awaiting.flat_map(|judgement| &mut judgement.anomalies) {
         if anomaly.at_ns.is_some_and(|ns| ns >= ended_ns) {
             let wait = format!(", after a wait of {waited} (`settles_within` is {bound})");

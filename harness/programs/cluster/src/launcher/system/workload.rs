@@ -1,5 +1,6 @@
 //! Describes the workload of a scenario to the clients of a running system.
 
+use wrack_guarantees::Code;
 use wrack_history::{SmolStr, Value};
 use wrack_runner::RunRequest;
 use wrack_runner::clients::keys;
@@ -94,8 +95,9 @@ pub(super) fn from_request(request: &RunRequest<'_>, system: &System) -> Workloa
                 seed: request.seed,
                 is_of_sets: entry.info.model == "set",
             }),
-        judges_values: codes
-            .any(|code| !matches!(code.as_str(), "ASSERT" | "EXIT" | "LIVE" | "WATCH")),
+        judges_values: codes.any(|code| {
+            !matches!(Code::of(code), Code::Assert | Code::Exit | Code::Live | Code::Watch)
+        }),
         has_texts: scenario
             .operations
             .iter()

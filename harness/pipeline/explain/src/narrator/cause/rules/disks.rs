@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use wrack_checkers::Code;
 use wrack_history::event::{
     DiskChange, FailedSync, FileAccess, LaterRead, LogLine, LossReason, LostChange,
 };
@@ -232,7 +233,7 @@ fn acknowledged_despite<'c>(
     context: &'c AnomalyContext<'_>,
     call: &LogLine,
 ) -> Option<(&'c Operation, Answer)> {
-    let is_loss = context.anomaly.code == "LOST";
+    let is_loss = context.anomaly.code == Code::Lost;
     let is_lost = |change: &&Operation| {
         is_loss || context.read.is_some_and(|read| context.misses(read, change))
     };

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use wrack_checkers::Code;
 use wrack_checkers::explanation::is_excess;
 use wrack_history::event::{Event, Mention, MentionedRequest};
 use wrack_history::picture::AnchorKind;
@@ -23,8 +24,8 @@ pub fn repeated_request(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let all = trail::of(context.timeline.run, context.anomaly);
     let is_doubled = is_excess(context.anomaly)
         || context.named.iter().filter(|one| one.function == "receive").count() > 1;
-    let is_it = |one: &Mention| match context.anomaly.code.as_str() {
-        "ASSERT" => one.to == context.anomaly.nodes.first().copied(),
+    let is_it = |one: &Mention| match Code::of(&context.anomaly.code) {
+        Code::Assert => one.to == context.anomaly.nodes.first().copied(),
         _ => is_doubled,
     };
     let sends = all.iter().filter(|(_, mention)| is_it(mention)).filter_map(|(event, mention)| {

@@ -1,5 +1,6 @@
 //! Mechanisms of quorums, elections and failovers.
 
+use wrack_checkers::Code;
 use wrack_history::mechanism::{Absence, Mechanism};
 use wrack_history::waterfall::WaitKind;
 use wrack_history::{Fact, NodeIndex};
@@ -126,7 +127,7 @@ impl Miss<'_> {
     /// A leader acknowledged a lost write, and the next leader never applied it.
     pub(super) fn lossy_failover(&self) -> Option<Mechanism> {
         let extents = extents::count(self.run, self.case, self.facts);
-        let lost = extents.iter().find(|extent| extent.code == "LOST")?;
+        let lost = extents.iter().find(|extent| extent.code == Code::Lost)?;
         let write = self.run.history.operation(lost.marks.get(lost.marks.len() / 2)?.operation?)?;
         let effects = self.facts.iter().filter(
             |record| matches!(record.fact, Fact::Effect { operation, .. } if operation == write.id),

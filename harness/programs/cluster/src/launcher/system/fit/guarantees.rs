@@ -2,6 +2,7 @@
 
 use wrack_checkers::profile::Needs;
 use wrack_checkers::{EXIT, Judge, WATCH};
+use wrack_guarantees::Code;
 use wrack_history::catalogue::defaults;
 use wrack_history::duration::SECOND;
 use wrack_history::{Setting, Settings, SmolStr};
@@ -18,9 +19,9 @@ const SERVES_WITHIN_NS: u64 = 15 * SECOND;
 
 /// The guarantee that finds the violations of another one in a workload with this model.
 fn replacement(code: &str, model: &str) -> Option<&'static str> {
-    match (code, model) {
-        ("DUP" | "MISS", "counter") => Some("SUM"),
-        ("LOST", "log") => Some("LOG"),
+    match (Code::of(code), model) {
+        (Code::Dup | Code::Miss, "counter") => Some("SUM"),
+        (Code::Lost, "log") => Some("LOG"),
         _ => None,
     }
 }
@@ -149,7 +150,7 @@ impl Fitting<'_> {
         let needs_facts =
             self.own.guarantee(code).is_none_or(|one| matches!(one.judge, Judge::Facts(_)))
                 || wrack_checkers::profile(code).needs == Needs::Facts;
-        needs_facts && !(code == "ASSERT" && asserts) && ![EXIT, WATCH].contains(&code)
+        needs_facts && !(code == Code::Assert && asserts) && ![EXIT, WATCH].contains(&code)
     }
 
     fn name_unjudged(&mut self, promises: &[SmolStr]) {
@@ -215,14 +216,16 @@ impl Fitting<'_> {
         let (named, called) = (&self.scenario.guarantees, self.called());
         let functions: Vec<&str> = called.iter().map(SmolStr::as_str).collect();
         let levels: Vec<&str> = wrack_checkers::level_names().map(|(_, code)| code).collect();
-        let fitting = |code: &&'static str| match *code {
+        let fitting = |code: &&'static str| match Code::of(code) {
             // A single member agrees with itself.
-            "CONV" if self.system.client.to.len() == 1 => None,
+            Code::Conv if self.system.client.to.len() == 1 => None,
             // A scenario that demands a weaker guarantee does not expect the strongest one.
-            "LIN" if named.iter().any(|one| wrack_checkers::profile(&one.code).is_relaxed) => None,
-            "SER" if named.iter().any(|one| levels.contains(&one.code.as_str())) => None,
-            "SER" => Some(self.level()),
-            code => Some(code),
+            Code::Lin if named.iter().any(|one| wrack_checkers::profile(&one.code).is_relaxed) => {
+                None
+            }
+            Code::Ser if named.iter().any(|one| levels.contains(&one.code.as_str())) => None,
+            Code::Ser => Some(self.level()),
+            _ => Some(*code),
         };
         if self.system.has_only_tests() {
             return Vec::new();
@@ -234,7 +237,7 @@ impl Fitting<'_> {
         let usual = promised(self.model(), &functions).iter().filter_map(fitting);
         let mut usual = Vec::from_iter(usual.map(SmolStr::new_static));
         if self.works_late() && !self.is_named("LIN") && usual.contains(&"LIN".into()) {
-            usual.retain(|code| code != "LIN");
+            usual.retain(|code| code != Code::Lin);
             self.left_out.add(
                 "linearizable: with `settles_within`, changes may be late; name it in `promises` \
                  to judge it",

@@ -1,5 +1,6 @@
 //! Adapts a scenario to a system that has tests instead of clients.
 
+use wrack_guarantees::Code;
 use wrack_scenario::Minimum;
 use wrack_scenario::system::own::OWN;
 
@@ -16,7 +17,8 @@ impl Fitting<'_> {
             let line = "`workload.mix`: the system's tests decide which requests are sent";
             self.leave_out(line.into(), true);
         }
-        if self.scenario.guarantees.extract_if(.., |promise| promise.code == "LIVE").count() > 0 {
+        if self.scenario.guarantees.extract_if(.., |promise| promise.code == Code::Live).count() > 0
+        {
             let line = "the guarantee liveness: `settles_within` limits how long the tests may fail after the faults";
             self.leave_out(line.into(), true);
         }
