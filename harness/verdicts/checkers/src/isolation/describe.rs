@@ -194,7 +194,6 @@ pub fn anomaly(history: &Transactions<'_>, finding: &Finding) -> Anomaly {
         cycle: finding.steps.iter().map(link).collect(),
         ..Counterexample::default()
     };
-
     Anomaly {
         operations: finding.operations.iter().map(operation).map(|one| one.id).collect(),
         key: finding.key.clone(),
