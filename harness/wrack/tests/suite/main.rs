@@ -7,6 +7,7 @@ mod architecture_reports;
 mod architecture_slos;
 mod architectures;
 mod builds;
+mod cases;
 mod causes;
 mod check;
 mod check_defaults;

@@ -145,9 +145,12 @@ pub fn generated_history(shape: Shape) -> String {
     String::from_utf8(text).unwrap()
 }
 
+/// The keys that a scenario of a design must have.
+pub const HEADER: &str = "title = 't'\nstory = 's'\nhypothesis = 'h'\n";
+
 /// Writes a scenario of these sections, and returns its path as an argument.
 pub fn write_scenario(folder: impl AsRef<Path>, name: &str, sections: &str) -> String {
-    write(folder, name, format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}"))
+    write(folder, name, format!("{HEADER}{sections}"))
 }
 
 /// The content of each file below a folder, sorted by path.
@@ -204,7 +207,8 @@ pub fn short_results(
     out.join(folder.file_name().unwrap()).join(name).join("reference")
 }
 
-const SHORT: &str = r#"title = "A short one"
+/// Raft for four simulated seconds, during one of which messages are late.
+pub const SHORT: &str = r#"title = "A short one"
 story = "Messages are late for a while."
 hypothesis = "Nothing is wrong."
 

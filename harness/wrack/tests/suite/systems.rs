@@ -26,7 +26,7 @@ mod refusals;
 #[cfg(target_arch = "x86_64")]
 mod searching;
 mod sections;
-mod time;
+pub(crate) mod time;
 #[cfg(target_arch = "x86_64")]
 mod virtual_time;
 #[cfg(target_arch = "x86_64")]
@@ -54,7 +54,7 @@ const ORDINARY: u32 = 65_534;
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Wrack with this working folder. If the test runs as root, `is_ordinary` starts Wrack as an ordinary user.
-fn program(folder: &Path, is_ordinary: bool) -> Command {
+pub(crate) fn program(folder: &Path, is_ordinary: bool) -> Command {
     let mut command = wrack();
     command.current_dir(folder);
     if is_ordinary && fs::metadata("/proc/self").unwrap().uid() == 0 {
@@ -91,7 +91,7 @@ fn missing<'a>(shown: &'a str, output: &str) -> Option<&'a str> {
     parts.map(str::trim).find(|part| !output.contains(part))
 }
 
-fn run(mut command: Command, words: &[&str]) -> Ran {
+pub(crate) fn run(mut command: Command, words: &[&str]) -> Ran {
     command.args(words);
     ran(patiently(|| command.output()))
 }
