@@ -139,8 +139,7 @@ fn an_anomaly_that_no_longer_occurs_is_resolved_or_rare() {
     let gated = Gated::good();
     gated.gate(&WRITE);
     gated.replace("\"findings\": {}", "\"findings\": { \"LIN\": 2 }");
-    gated.gate(&BASELINE).exits(0).says("note: ");
-    gated.gate(&BASELINE).exits(0).says("resolved violation of linearizable");
+    gated.gate(&BASELINE).exits(0).says("note: ").says("resolved violation of linearizable");
     gated.replace("\"LIN\": 2", "\"LIN\": 1");
     gated.gate(&BASELINE).exits(2).says("rare violation of linearizable");
 }

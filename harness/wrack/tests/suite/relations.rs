@@ -4,7 +4,6 @@
 
 mod draw;
 
-use std::ops::Range;
 use std::path::Path;
 
 use wrack_history::Verdict;
@@ -14,9 +13,8 @@ use wrack_history::run::Slo;
 use wrack_runner::Catalogue;
 
 use self::draw::{Case, Harm};
+use crate::laws::check_law;
 use crate::program::{inside, run, write};
-
-const CASES: Range<u64> = 0..12;
 
 /// What the program says about a case.
 struct Outcome {
@@ -135,24 +133,10 @@ fn is_better(one: &Slo, other: &Slo, case: &Case) -> bool {
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "the variable only chooses the cases")]
 fn figures_and_verdicts_follow_the_system_and_not_the_clients() {
-    let cases = std::env::var("WRACK_CASES").map_or(CASES, |range| {
-        let (from, to) = range.split_once("..").expect("a range such as 0..2000");
-        from.parse().unwrap()..to.parse().unwrap()
-    });
     let catalogue = Catalogue::builtin();
-    let fails = |number: &u64| {
-        let (case, folder) = (Case::draw(*number, &catalogue), tempfile::tempdir().unwrap());
-        let Err(why) = check(&case, folder.path()) else { return false };
-        println!(
-            "case {number}, {}, {:?}, in {}: {why}",
-            case.design(),
-            case.harm,
-            folder.keep().display()
-        );
-        true
-    };
-    let failed = cases.clone().filter(fails).count();
-    assert!(failed == 0, "{failed} of {} cases fail", cases.count());
+    check_law(0..12, |number, folder| {
+        let case = Case::draw(number, &catalogue);
+        check(&case, folder).map_err(|why| format!("{}, {:?}: {why}", case.design(), case.harm))
+    });
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use wrack_history::duration::SECOND;
 use wrack_runner::Catalogue;
 
-use super::check_law;
+use super::{Coverage, check_partial_law};
 use super::generated_architecture::Generated;
 use super::operated::{Choices, Results, WITH_QUEUES, design_and_load};
 
@@ -30,7 +30,7 @@ const RAISED_RATE: u64 = 150;
 /// This does not apply to optional actions, or to real programs, whose actions are reported as faults.
 #[test]
 fn an_action_that_is_reported_as_done_has_changed_what_it_names() {
-    check_law(0..24, |number, folder| {
+    check_partial_law(0..24, |number, folder| {
         let choices = &mut Choices::new(number);
         let text = if number.is_multiple_of(2) { failover(choices) } else { any_action(choices) };
         check_outcome(folder, &text, number)
@@ -39,13 +39,13 @@ fn an_action_that_is_reported_as_done_has_changed_what_it_names() {
 
 #[test]
 fn an_action_on_an_architecture_that_is_reported_as_done_has_changed_what_it_names() {
-    check_law(0..16, |number, folder| {
+    check_partial_law(0..16, |number, folder| {
         check_outcome(folder, &action_on_architecture(number), number)
     });
 }
 
-fn check_outcome(folder: &Path, text: &str, number: u64) -> Result<(), String> {
-    let Some(results) = Results::of(folder, "case", text, number) else { return Ok(()) };
+fn check_outcome(folder: &Path, text: &str, number: u64) -> Result<Coverage, String> {
+    let Some(results) = Results::of(folder, "case", text, number) else { return Ok(Coverage::Skipped) };
     let action = results.result["faults"].as_array().unwrap().last().unwrap();
     let outcome = &results.result["typed"]["actions"][0];
     // Earlier releases reported only whether an action had an effect.
@@ -56,7 +56,7 @@ fn check_outcome(folder: &Path, text: &str, number: u64) -> Result<(), String> {
     }
     let is_excused = status == "done" || outcome["reason"]["code"] == "nothing_to_change";
     if outcome.is_null() {
-        return Ok(());
+        return Ok(Coverage::Skipped);
     }
     if !is_excused && results.result["verdict"] == "valid" {
         return Err(format!("the run is valid although its action is {status}"));
@@ -66,7 +66,7 @@ fn check_outcome(folder: &Path, text: &str, number: u64) -> Result<(), String> {
     if !is_shown {
         return Err(format!("the output or the report does not say {status}: {}", results.ran));
     }
-    Ok(())
+    Ok(Coverage::Tested)
 }
 
 /// In a healthy cluster, a failover promotes the node that it names, and draining any one node loses no requests.
@@ -76,13 +76,13 @@ fn check_outcome(folder: &Path, text: &str, number: u64) -> Result<(), String> {
 fn a_healthy_cluster_survives_a_failover_or_the_drain_of_its_leader() {
     const ONLY_DRAINED: &[(&str, &str, &str, &str)] =
         &[("backup", "", "pod-1", ""), ("raft-tikv", "nodes = 3\nfirst_leader = 'n1'", "n1", "")];
-    check_law(0..10, |number, folder| {
+    check_partial_law(0..10, |number, folder| {
         let choices = &mut Choices::new(number);
         let designs = [WITH_LEADERS, ONLY_DRAINED].concat();
         let (design, keys, leader, standby) = designs[number as usize % designs.len()];
         // A cargo feature decides whether the program has `raft-tikv`.
         if Catalogue::builtin().names().design(design).is_none() {
-            return Ok(());
+            return Ok(Coverage::Skipped);
         }
         let (mut text, _) = design_and_load(design, keys, "register", choices.one_of(&[20, 50]));
         let is_drain = standby.is_empty() || (number / 5).is_multiple_of(2);
@@ -98,7 +98,7 @@ fn a_healthy_cluster_survives_a_failover_or_the_drain_of_its_leader() {
 /// In an architecture, an operator fails over a store, and drains or restarts the replicas of a service.
 #[test]
 fn a_healthy_architecture_survives_a_failover_or_the_drain_of_a_replica() {
-    check_law(0..10, |number, folder| {
+    check_partial_law(0..10, |number, folder| {
         let choices = &mut Choices::new(number);
         let (mut case, keys) = if number.is_multiple_of(3) {
             let case = Generated::such_that(number, Generated::has_standby);
@@ -119,15 +119,15 @@ fn a_healthy_architecture_survives_a_failover_or_the_drain_of_a_replica() {
     });
 }
 
-fn check_survival(folder: &Path, text: &str, number: u64, must_change: bool) -> Result<(), String> {
+fn check_survival(folder: &Path, text: &str, number: u64, must_change: bool) -> Result<Coverage, String> {
     let text = format!("{text}{PHASES}[[slo]]\nmetric = 'availability'\nat_least = '0.01%'\n");
-    let Some(results) = Results::of(folder, "case", &text, number) else { return Ok(()) };
+    let Some(results) = Results::of(folder, "case", &text, number) else { return Ok(Coverage::Skipped) };
     let action = &results.result["faults"][0];
     if must_change && !has_changed(&results, action) {
         return Err(format!("{} has not changed {}", action["kind"], action["nodes"]));
     }
     match results.measured(0) {
-        Some(980_000..) => Ok(()),
+        Some(980_000..) => Ok(Coverage::Tested),
         served => Err(format!("{}: {served:?} of a million requests were served", action["kind"])),
     }
 }

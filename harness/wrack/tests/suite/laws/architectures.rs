@@ -83,13 +83,12 @@ fn counts_that_exceed_the_run_are_labelled_as_sums() {
 #[test]
 fn a_retry_without_a_key_is_found() {
     check_law(0..12, |number, folder| {
-        let case = Generated::new(number);
+        let case = Generated::such_that(number, |case| {
+            case.path.contains(&"payments") && case.has("api", "no-duplicate-effects")
+        });
         let slow = "[[fault]]\nkind = 'slow-worker'\ntarget = 'payments'\ndelay = '3s'\nat = '2s'\nfor = '1s'";
         let text =
             case.text(4, &format!("{PHASES}{slow}")).replace("[client]", "[client]\nattempts = 3");
-        if !case.path.contains(&"payments") || !text.contains("no-duplicate-effects") {
-            return Ok(());
-        }
         for (name, text, is_expected) in [
             ("with", text.clone(), false),
             ("without", text.replace("key = true", "key = false"), true),
@@ -162,10 +161,7 @@ fn every_request_is_sent_and_ends_within_its_timeout() {
 #[test]
 fn workers_are_busy_while_their_requests_wait() {
     check_law(0..16, |number, folder| {
-        let case = Generated::new(number);
-        if case.path.contains(&"lb") {
-            return Ok(());
-        }
+        let case = Generated::such_that(number, |case| !case.path.contains(&"lb"));
         let text = case.text(6, &format!("{PHASES}[network]\nclient_latency = '0s'"));
         let result = &runs(folder, "case", &text, &KEEP)?[0];
         let stored = read_json(history_path(folder, result).with_file_name("result.json"));

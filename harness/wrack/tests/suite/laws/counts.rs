@@ -1,6 +1,6 @@
 //! A law about the numbers of requests that Wrack shows.
 
-use super::check_law;
+use super::{Coverage, check_partial_law};
 use super::generated_architecture::Generated;
 use super::operated::{Choices, Results, design_and_load};
 
@@ -20,9 +20,9 @@ fn between<'a>(text: &'a str, start: &str, end: &str) -> Option<&'a str> {
 /// There is no such tile if the load generator could not keep up.
 #[test]
 fn the_terminal_and_all_parts_of_a_report_count_the_same_requests() {
-    check_law(0..12, |number, folder| {
+    check_partial_law(0..12, |number, folder| {
         let Some(results) = Results::of(folder, "case", &scenario(number), number) else {
-            return Ok(());
+            return Ok(Coverage::Skipped);
         };
         let count = |outcome: &str| results.result["counts"][outcome].as_u64().unwrap();
         let caption = between(&results.report, "The whole run</h2>", "</p>").unwrap();
@@ -36,7 +36,7 @@ fn the_terminal_and_all_parts_of_a_report_count_the_same_requests() {
                 }
             }
         }
-        let Some(served) = results.measured(0) else { return Ok(()) };
+        let Some(served) = results.measured(0) else { return Ok(Coverage::Skipped) };
         let tile =
             between(&results.report, "<dt>Unsuccessful requests</dt>", "</dd>").ok_or("no tile")?;
         let [failed, unknown, late, unsent, excused] = [
@@ -56,7 +56,7 @@ fn the_terminal_and_all_parts_of_a_report_count_the_same_requests() {
         if !adds_up || ((all - unsuccessful) * 1_000_000 / all).abs_diff(served) > 1 {
             return Err(format!("{tile} does not fit {}", results.result["counts"]));
         }
-        Ok(())
+        Ok(Coverage::Tested)
     });
 }
 

@@ -9,7 +9,7 @@ use serde_json::Value;
 use wrack_history::gate::Level;
 
 use self::draw::{Case, architecture_before_and_after};
-use super::check_law;
+use super::{Coverage, check_partial_law};
 use crate::program::{Ran, read_json, run_in, write, write_scenario};
 
 const IMPROVEMENT: &str = "improvement";
@@ -61,7 +61,7 @@ fn names_in_the_gate(metric: &str) -> Vec<&str> {
 /// baseline of another release, or to the worst seed if more seeds ran than for the baseline.
 #[test]
 fn the_gate_fails_or_names_a_metric_that_is_twice_as_bad() {
-    check_law(0..14, |number, folder| {
+    check_partial_law(0..14, |number, folder| {
         let [before, after] = Case::before_and_after(number);
         check_doubled(folder, &before.text(), &after.text(), number)
     });
@@ -69,20 +69,20 @@ fn the_gate_fails_or_names_a_metric_that_is_twice_as_bad() {
 
 #[test]
 fn the_gate_fails_or_names_a_metric_of_an_architecture_that_is_twice_as_bad() {
-    check_law(0..6, |number, folder| {
+    check_partial_law(0..6, |number, folder| {
         let [before, after] = architecture_before_and_after(number);
         check_doubled(folder, &before, &after, number)
     });
 }
 
-fn check_doubled(folder: &Path, before: &str, after: &str, number: u64) -> Result<(), String> {
+fn check_doubled(folder: &Path, before: &str, after: &str, number: u64) -> Result<Coverage, String> {
     let live = "case.toml --seeds 0..4";
     let [first, second] = if number % 4 < 2 { [live, "after"] } else { ["before", live] };
     let metrics_before = sweep(folder, before, "before");
     let baseline = wrack(folder, &format!("gate {first} --write-baseline baseline.json"));
     if baseline.code != 0 {
         println!("case {number} does not pass before the change: {}", baseline.out);
-        return Ok(());
+        return Ok(Coverage::Skipped);
     }
     let metrics_after = sweep(folder, after, "after");
     let gate = wrack(folder, &format!("gate {second} --baseline baseline.json"));
@@ -109,7 +109,7 @@ fn check_doubled(folder: &Path, before: &str, after: &str, number: u64) -> Resul
     if levels.filter(|level| *level == Level::Regression).count() > 1 {
         return Err(format!("one change gives several findings:\n{}", gate.out));
     }
-    Ok(())
+    Ok(Coverage::Tested)
 }
 
 /// The law above looks for this word, so this test fails if the gate stops using it.
@@ -141,27 +141,25 @@ phases = { faults = '3s', quiet = '1s' }";
 /// It does not apply to findings and unknown verdicts, which other seeds may reveal, or to tolerances in a policy.
 #[test]
 fn other_seeds_do_not_fail_the_gate() {
-    check_law(0..10, |number, folder| {
+    check_partial_law(0..10, |number, folder| {
         check_other_seeds(folder, &Case::before_and_after(number)[0].text(), number)
     });
 }
 
 #[test]
 fn other_seeds_of_an_architecture_do_not_fail_the_gate() {
-    check_law(0..4, |number, folder| {
+    check_partial_law(0..4, |number, folder| {
         check_other_seeds(folder, &architecture_before_and_after(number)[0], number)
     });
 }
 
-fn check_other_seeds(folder: &Path, case: &str, number: u64) -> Result<(), String> {
+fn check_other_seeds(folder: &Path, case: &str, number: u64) -> Result<Coverage, String> {
     write(folder, "case.toml", case);
     let gate = |first_seed: u64, more: &str| {
         wrack(folder, &format!("gate case.toml --seeds {first_seed}..{} {more}", first_seed + 4))
     };
+    let has_baseline = |first_seed| gate(first_seed, "--write-baseline baseline.json").code == 0;
     let false_alarm = |first_seed: u64| {
-        if gate(first_seed, "--write-baseline baseline.json").code != 0 {
-            return None;
-        }
         let decision = gate(first_seed + 4, "--baseline baseline.json --format json").json();
         let findings = decision["cases"][0]["findings"].as_array().unwrap();
         let fails = |finding: &&Value| finding["class"] == "metric" && finding["level"] != "note";
@@ -169,5 +167,13 @@ fn check_other_seeds(folder: &Path, case: &str, number: u64) -> Result<(), Strin
         println!("case {number} fails by chance: {alarm}");
         Some(alarm)
     };
-    false_alarm(0).and_then(|_| false_alarm(8)).map_or(Ok(()), Err)
+    let mut alarm = String::new();
+    for first_seed in [0, 8] {
+        if !has_baseline(first_seed) {
+            return Ok(Coverage::Skipped);
+        }
+        let Some(found) = false_alarm(first_seed) else { return Ok(Coverage::Tested) };
+        alarm = found;
+    }
+    Err(alarm)
 }

@@ -1,12 +1,11 @@
 //! Nothing irrelevant matters: over many seeds, a change that means nothing leaves the verdicts and metrics as they were.
 
-use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde_json::Value;
 
-use super::check_law;
+use super::{Coverage, check_law, check_partial_law};
 use super::generated_architecture::Generated;
 use super::operated::{Choices, design_and_load};
 use crate::program::{inside, run, write};
@@ -127,26 +126,20 @@ struct Case {
     changes: Vec<(&'static str, String)>,
 }
 
-/// Checks the law, and that most cases have really tested it.
 fn check_cases(count: u64, generate: impl Fn(u64) -> Case) {
-    let tested = Cell::new(0);
-    check_law(0..count, |number, folder| {
+    check_partial_law(0..count, |number, folder| {
         let Case { text, changes } = generate(number);
         let before = Samples::from_sweep(folder, "before", &text)?;
         if before.mean_of("verdict unknown") > 0.5 {
-            return Ok(());
+            return Ok(Coverage::Skipped);
         }
-        tested.update(|count| count + 1);
         let mut differences = Vec::new();
         for (change, text) in changes {
             let after = Samples::from_sweep(folder, change, &text)?;
             differences.extend(before.differences(&after).map(|what| format!("{change}: {what}")));
         }
-        if differences.is_empty() { Ok(()) } else { Err(differences.join("; ")) }
+        if differences.is_empty() { Ok(Coverage::Tested) } else { Err(differences.join("; ")) }
     });
-    let cases = super::cases(0..count).count();
-    println!("{} of {cases} cases had a verdict", tested.get());
-    assert!(3 * tested.get() >= 2 * cases, "only {} of {cases} cases had a verdict", tested.get());
 }
 
 fn fault(kind: &str, target: &str) -> String {

@@ -7,7 +7,7 @@ use serde_json::Value;
 use wrack_history::codec;
 use wrack_history::duration::SECOND;
 
-use super::check_law;
+use super::{Coverage, check_law, check_partial_law};
 use super::mixed::{LOAD_SECONDS, Mixed, Wanted};
 use crate::program::{inside, read_json, run, write};
 
@@ -88,7 +88,7 @@ fn request_metrics_do_not_depend_on_the_number_of_clients() {
         ],
         fault_lengths: &["1s", "3s"],
     };
-    check_law(0..16, |number, folder| {
+    check_partial_law(0..16, |number, folder| {
         let case = Mixed::generate(number, WANTED);
         let few = [1, 2, 4, 5][number as usize / 8 % 4] * case.regions;
         let flags = ["--seeds", SEEDS, "--keep", "none"];
@@ -96,10 +96,12 @@ fn request_metrics_do_not_depend_on_the_number_of_clients() {
         let with_many = runs(folder, "many", &case.text(120), &flags)?;
         // Chance alone can separate the values of four seeds, but only by a little.
         let margins = [("availability", 20_000.0), ("attempts", 3.0), ("p50", 1e6), ("p90", 2e6)];
+        let mut coverage = Coverage::Skipped;
         for (slo, (name, margin)) in margins.into_iter().enumerate() {
             let (Some(one), Some(other)) = (range(&with_few, slo), range(&with_many, slo)) else {
                 continue;
             };
+            coverage = Coverage::Tested;
             let gap = one.0.max(other.0) - one.1.min(other.1);
             let spread = (one.1 - one.0).max(other.1 - other.0);
             if gap > margin + spread {
@@ -109,7 +111,7 @@ fn request_metrics_do_not_depend_on_the_number_of_clients() {
                 ));
             }
         }
-        Ok(())
+        Ok(coverage)
     });
 }
 
@@ -129,11 +131,11 @@ fn no_request_or_message_is_created_or_lost() {
         ],
         fault_lengths: &["300ms", "2s"],
     };
-    check_law(0..16, |number, folder| {
+    check_partial_law(0..16, |number, folder| {
         let case = Mixed::generate(number, WANTED);
         let result = &runs(folder, "case", &case.text(6), &["--keep", "all"])?[0];
         if !has_whole_trace(result) {
-            return Ok(());
+            return Ok(Coverage::Skipped);
         }
         let trace = trace(folder, "case", FAULT_SECONDS);
         let design = case.design();
@@ -165,7 +167,7 @@ fn no_request_or_message_is_created_or_lost() {
         if reported != dropped {
             return Err(format!("{design}: {reported} drops reported, {dropped} in the trace"));
         }
-        Ok(())
+        Ok(Coverage::Tested)
     });
 }
 
@@ -179,12 +181,12 @@ fn utilisation_is_throughput_times_service_time() {
         faults: &[("loss", "share = '30%'"), ("partition", ""), ("duplicate", "")],
         fault_lengths: &["2s"],
     };
-    check_law(0..12, |number, folder| {
+    check_partial_law(0..12, |number, folder| {
         let mut case = Mixed::generate(number, WANTED);
         let service_ns = *case.service_ns.get_or_insert(5_000_000);
         let result = &runs(folder, "case", &case.text(6), &["--keep", "all"])?[0];
         if !has_whole_trace(result) {
-            return Ok(());
+            return Ok(Coverage::Skipped);
         }
         let stored = read_json(history_path(folder, result).with_file_name("result.json"));
         let trace = trace(folder, "case", 0..LOAD_SECONDS);
@@ -202,7 +204,7 @@ fn utilisation_is_throughput_times_service_time() {
                 ));
             }
         }
-        Ok(())
+        Ok(Coverage::Tested)
     });
 }
 
@@ -225,12 +227,12 @@ fn a_fault_had_an_effect_exactly_if_it_changed_the_run() {
         ],
         fault_lengths: &["30ms", "300ms", "2s"],
     };
-    check_law(0..32, |number, folder| {
+    check_partial_law(0..32, |number, folder| {
         let mut case = Mixed::generate(number, WANTED);
         case.action.clear();
         let result = &runs(folder, "with", &case.text(6), &["--keep", "none"])?[0];
         if !has_whole_trace(result) {
-            return Ok(());
+            return Ok(Coverage::Skipped);
         }
         let calm = case.without_fault();
         write(folder, "without.toml", calm.text(6));
@@ -243,7 +245,7 @@ fn a_fault_had_an_effect_exactly_if_it_changed_the_run() {
                 "{design}: {kind} reports {effect}; changed the run: {has_changed}"
             ));
         }
-        Ok(())
+        Ok(Coverage::Tested)
     });
 }
 
@@ -252,13 +254,13 @@ fn a_fault_had_an_effect_exactly_if_it_changed_the_run() {
 fn a_load_without_writes_is_not_unknown() {
     const WANTED: Wanted =
         Wanted { rates: &[40], faults: &[("latency", "delay = '5ms'")], fault_lengths: &["2s"] };
-    check_law(0..16, |number, folder| {
-        let Some(case) = Mixed::generate(number, WANTED).with_only_reads() else { return Ok(()) };
+    check_partial_law(0..16, |number, folder| {
+        let Some(case) = Mixed::generate(number, WANTED).with_only_reads() else { return Ok(Coverage::Skipped) };
         let result = &runs(folder, "case", &case.text(6), &["--keep", "none"])?[0];
         if result["verdict"] == "unknown" {
             return Err(format!("{}: {}", case.design(), result["doubts"]));
         }
-        Ok(())
+        Ok(Coverage::Tested)
     });
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::check_law;
+use super::{Coverage, check_partial_law};
 use super::generated_architecture::Generated;
 use super::operated::{Choices, Results, WITH_QUEUES, design_and_load};
 
@@ -16,13 +16,13 @@ const QUANTILES: usize = 10;
 /// node's workers.
 #[test]
 fn queued_events_are_processed_dead_or_waiting_and_satisfy_littles_law() {
-    check_law(0..18, |number, folder| check_queues(folder, &scenario(number), &[""], number));
+    check_partial_law(0..18, |number, folder| check_queues(folder, &scenario(number), &[""], number));
 }
 
 /// The charts of an architecture show the sum of all its queues, and its SLOs select one queue each.
 #[test]
 fn the_queues_of_an_architecture_satisfy_littles_law() {
-    check_law(0..12, |number, folder| {
+    check_partial_law(0..12, |number, folder| {
         let case = architecture(number);
         let selections =
             Vec::from_iter(case.queues.iter().map(|queue| format!("service = '{queue}'")));
@@ -32,15 +32,15 @@ fn the_queues_of_an_architecture_satisfy_littles_law() {
 }
 
 /// `queues` has the keys by which an SLO selects each queue.
-fn check_queues(folder: &Path, text: &str, queues: &[&str], number: u64) -> Result<(), String> {
+fn check_queues(folder: &Path, text: &str, queues: &[&str], number: u64) -> Result<Coverage, String> {
     let text = text.to_owned() + &String::from_iter(queues.iter().map(|keys| quantile_slos(keys)));
-    let Some(results) = Results::of(folder, "case", &text, number) else { return Ok(()) };
+    let Some(results) = Results::of(folder, "case", &text, number) else { return Ok(Coverage::Skipped) };
     let design = &results.result["design"];
     let gauges = |name| results.series(name).map(|(_, points)| points);
     let backlog = gauges("gauge.backlog").next().unwrap_or_default();
     if results.result["verdict"] != "valid" || backlog.is_empty() {
         println!("case {number} is {}, or has no backlog", results.result["verdict"]);
-        return Ok(());
+        return Ok(Coverage::Skipped);
     }
     for series in gauges("gauge.queued").chain([backlog.clone()]) {
         if let Some((_, left @ 1..)) = series.last() {
@@ -55,7 +55,7 @@ fn check_queues(folder: &Path, text: &str, queues: &[&str], number: u64) -> Resu
     for first in (0..queues.len()).map(|queue| queue * QUANTILES) {
         let waits_ns: Option<Vec<_>> =
             (first..first + QUANTILES).map(|slo| results.measured(slo)).collect();
-        let Some(waits_ns) = waits_ns else { return Ok(()) };
+        let Some(waits_ns) = waits_ns else { return Ok(Coverage::Skipped) };
         let events = results.result["slos"][first]["measured"]["events"].as_u64().unwrap();
         if events > operations {
             return Err(format!("{design}: {events} events, which is more than the operations"));
@@ -81,7 +81,7 @@ fn check_queues(folder: &Path, text: &str, queues: &[&str], number: u64) -> Resu
     if queued_ns > most_ns + all_events * interval_ns {
         return Err(format!("{design}: the queues' area is {queued_ns}, more than {most_ns}"));
     }
-    Ok(())
+    Ok(Coverage::Tested)
 }
 
 /// An architecture with a queue. Some get their events from an outbox.

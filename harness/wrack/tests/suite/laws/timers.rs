@@ -1,5 +1,6 @@
 //! Laws about the timers that Wrack derives.
 
+use std::cell::LazyCell;
 use std::path::Path;
 
 use wrack_history::catalogue::{DesignInfo, defaults};
@@ -8,7 +9,7 @@ use wrack_history::{Catalogue as Names, Settings};
 use wrack_runner::Catalogue;
 use wrack_scenario::Scenario;
 
-use super::check_law;
+use super::{Coverage, check_partial_law};
 use super::generated_architecture::Generated;
 use super::operated::{Choices, Results, WITH_QUEUES, design_and_load};
 use crate::program::{inside, run};
@@ -31,7 +32,7 @@ fn every_derived_timer_is_named() {
         ("saga", "orders"),
         ("single-writer", "register"),
     ];
-    check_law(0..10, |number, folder| {
+    check_partial_law(0..10, |number, folder| {
         let choices = &mut Choices::new(number);
         let (design, workload) = DESIGNS[number as usize % DESIGNS.len()];
         let (mut text, nodes) = design_and_load(design, "", workload, 10);
@@ -46,7 +47,7 @@ fn every_derived_timer_is_named() {
 /// The timers of an architecture are those of its stores.
 #[test]
 fn every_derived_timer_of_an_architecture_is_named() {
-    check_law(0..8, |number, folder| {
+    check_partial_law(0..8, |number, folder| {
         let (text, nodes) = Generated::new(number).text_and_nodes();
         check_timers(
             folder,
@@ -78,14 +79,14 @@ fn slow_links_and_crash(choices: &mut Choices, nodes: &[String]) -> String {
     )
 }
 
-fn check_timers(folder: &Path, text: &str, number: u64) -> Result<(), String> {
+fn check_timers(folder: &Path, text: &str, number: u64) -> Result<Coverage, String> {
     let names = Catalogue::builtin().names();
-    let Some(results) = Results::of(folder, "case", text, number) else { return Ok(()) };
+    let Some(results) = Results::of(folder, "case", text, number) else { return Ok(Coverage::Skipped) };
     let path = inside(folder, "laws/case.toml");
     let used =
         wrack_scenario::read(&path, &std::fs::read_to_string(&path).unwrap(), &names).unwrap();
     let out = inside(folder, "sweep");
-    let swept = run(&["sweep", &path, "--seeds", "0..1", "--jobs", "1", "--out", &out]);
+    let swept = LazyCell::new(|| run(&["sweep", &path, "--seeds", "0..1", "--jobs", "1", "--out", &out]));
     let printed = results.ran.out.split_whitespace().collect::<Vec<_>>().join(" ");
     let report = results.report.replace("<code>", "`").replace("</code>", "`");
     let is_shown = |name: &str| printed.contains(name) && report.contains(name);
@@ -108,7 +109,7 @@ fn check_timers(folder: &Path, text: &str, number: u64) -> Result<(), String> {
             return Err(format!("{}: the bound of {code} is {}", used.design, judgement["bound"]));
         }
     }
-    Ok(())
+    Ok(Coverage::Tested)
 }
 
 /// What the output calls each parameter that the text does not state, and whose value is not its default.
@@ -144,7 +145,7 @@ fn changed_parameters(used: &Scenario, text: &str, names: &Names) -> Vec<String>
 /// apply to a partition of the outbox's broker, whose relays then wait for the raised timers that the output names.
 #[test]
 fn a_short_restart_costs_about_its_length() {
-    check_law(0..10, |number, folder| {
+    check_partial_law(0..10, |number, folder| {
         let choices = &mut Choices::new(number);
         let is_outbox = number.is_multiple_of(2);
         let (design, workload) =
@@ -167,7 +168,7 @@ fn a_short_restart_costs_about_its_length() {
 /// The queues of the generated architectures state a `redeliver_after` that is as short as the timers of the designs.
 #[test]
 fn a_short_restart_in_an_architecture_costs_about_its_length() {
-    check_law(0..8, |number, folder| {
+    check_partial_law(0..8, |number, folder| {
         let choices = &mut Choices::new(number);
         let case = Generated::such_that(number, |case| !case.queues.is_empty());
         let (text, nodes) = case.text_and_nodes();
@@ -198,7 +199,7 @@ fn check_lag(
     queue: &str,
     outage: &Outage<'_>,
     number: u64,
-) -> Result<(), String> {
+) -> Result<Coverage, String> {
     /// The longest default timer of these designs is a lease of two seconds.
     const TIMERS_NS: u64 = 3 * SECOND;
     let Outage { kind, node, seconds } = outage;
@@ -210,9 +211,9 @@ fn check_lag(
         "[[fault]]\nkind = '{kind}'\ntarget = '{node}'\nat = '3s'\nfor = '{seconds}s'\nmin_effect = 0\n"
     );
     let lag_ns = |name, text: &str| Results::of(folder, name, text, number)?.measured(0);
-    let Some(calm_ns) = lag_ns("calm", &text) else { return Ok(()) };
+    let Some(calm_ns) = lag_ns("calm", &text) else { return Ok(Coverage::Skipped) };
     match lag_ns("case", &(text + &fault)) {
-        Some(ns) if ns <= calm_ns + seconds * SECOND + TIMERS_NS => Ok(()),
+        Some(ns) if ns <= calm_ns + seconds * SECOND + TIMERS_NS => Ok(Coverage::Tested),
         ns => Err(format!("{outage:?} causes a lag of {ns:?} ns")),
     }
 }
