@@ -36,7 +36,9 @@ proptest! {
     fn a_counterexample_is_minimal(operations in random()) {
         let all: Vec<&Operation> = operations.iter().collect();
         let (answer, _) = decide(Specification::of(CAS), &all, 1_000_000).unwrap();
-        let Answer::Contradiction(core) = answer else { return Ok(()) };
+        let Answer::Contradiction(core) = answer else {
+            return Err(TestCaseError::reject("the history is linearizable"));
+        };
         let small = shrink::shrink(Specification::of(CAS), &all, &core).operations;
         prop_assert!(!is_legal(&small), "{small:#?}");
         for (dropped, part) in shrink::without_each(&all, &small) {
