@@ -19,7 +19,8 @@ pub fn tests(input: TokenStream) -> TokenStream {
     assert!(!setup.starts_with("case "), "begin {path} with a comment that says what it tests");
     let tests = sections.map(|case| {
         let name = case.lines().next().unwrap_or_default();
-        let reason = case.lines().chain(setup.lines()).find_map(|line| line.strip_prefix("ignore "));
+        let reason =
+            case.lines().chain(setup.lines()).find_map(|line| line.strip_prefix("ignore "));
         let ignore = reason.map(|reason| format!("#[ignore = {reason:?}]")).unwrap_or_default();
         format!("#[test] {ignore} fn {name}() {{ crate::cases::run({path:?}, CASES, {name:?}) }}")
     });

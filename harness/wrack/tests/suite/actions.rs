@@ -5,16 +5,7 @@ use wrack_history::duration::SECOND;
 use wrack_history::{Fact, Operation, Run};
 use wrack_runner::{Case, Catalogue};
 
-use crate::program::{inside, run, write_scenario};
-
-/// The owner's host dies at 5 s, and its lease lasts for at least another 13 s.
-const LOST_OWNER: &str = "design = { name = 'single-writer', lease = '20s' }
-workload = { name = 'register', rate = '50/s', mix = { read = 1, write = 1 } }
-client = { attempts = 3 }
-fault = [{ kind = 'crash', target = { role = 'owner' }, at = '5s' }]
-phases = { faults = '30s', quiet = '3s' }
-slo = [{ metric = 'availability', at_least = '80%' }]
-";
+wrack_cases::tests!("actions.cases");
 
 fn execute(sections: &str, seed: u64) -> Run {
     execute_file(&format!("title = 't'\nstory = 's'\nhypothesis = 'h'\n{sections}"), seed)
@@ -101,26 +92,6 @@ fn shedding_and_a_new_rate_have_the_stated_size() {
 }
 
 #[test]
-fn a_gate_tells_whether_a_runbook_is_fast_enough() {
-    let folder = tempfile::tempdir().unwrap();
-    let runbook = "[[action]]\nkind = 'fail-over'\non = { fact = 'crashed' }\ntakes = '2s'";
-    let path = write_scenario(&folder, "runbook.toml", &format!("{LOST_OWNER}{runbook}"));
-    run(&["gate", &path, "--seeds", "0..3", "--out", &inside(&folder, "gate")]).exits(0);
-    let out = inside(&folder, "sweep");
-    let compared =
-        run(&["sweep", &path, "--seeds", "0..3", "--set", "action.0.takes=2s,12s", "--out", &out]);
-    compared.prints("action.0.takes");
-    let slow = write_scenario(
-        &folder,
-        "slow.toml",
-        &format!("{LOST_OWNER}{}", runbook.replace("2s", "12s")),
-    );
-    run(&["gate", &slow, "--seeds", "0..3", "--out", &inside(&folder, "slow")])
-        .exits(1)
-        .prints("availability");
-}
-
-#[test]
 fn a_forced_failover_is_safe_with_fencing_and_splits_the_brain_without_it() {
     let sections = |variant: &str| {
         format!(
@@ -191,45 +162,6 @@ fn a_deploy_keeps_one_node_at_a_time_down_for_a_second() {
         for [stop, start] in facts.as_chunks().0 {
             assert_eq!((start.node, start.ns), (stop.node, stop.ns + SECOND), "{keys}");
         }
-    }
-}
-
-const SHORT_RAFT: &str = "design = { name = 'raft', nodes = 3 }
-workload = { name = 'register', rate = '100/s' }
-phases = { faults = '3s', quiet = '3s' }
-minimum = { overlapping_pairs = 0, open_in_fault = 0 }
-";
-
-#[test]
-fn many_seeds_name_each_optional_action_that_is_not_done() {
-    let folder = tempfile::tempdir().unwrap();
-    let actions = "action = [
-        { kind = 'repair', at = '1s', optional = true },
-        { kind = 'shed-load', share = '10%', at = '1s', for = '1s' },
-        { kind = 'set', design.heartbeat = '20ms', at = '2500ms', optional = true },
-    ]";
-    let path = write_scenario(&folder, "case.toml", &format!("{SHORT_RAFT}{actions}"));
-    for command in ["run", "sweep"] {
-        let ran = run(&[command, &path, "--seeds", "0..3", "--out", &inside(&folder, command)]);
-        ran.exits(0)
-            .says("the action repair failed in 3 of 3 seeds; seed 0: there was nothing to repair")
-            .says("the action set was still pending in 3 of 3 seeds");
-        assert!(!ran.out.contains("the action shed-load"), "{ran}");
-    }
-}
-
-#[test]
-fn a_recovery_names_the_fault_or_the_action_that_it_follows() {
-    for (section, kind, other) in [("action", "stop", "fault"), ("fault", "crash", "action")] {
-        let folder = tempfile::tempdir().unwrap();
-        let sections = format!(
-            "{SHORT_RAFT}slo = [{{ metric = 'recovery', at_most = '3s' }}]\n\
-             {section} = [{{ kind = '{kind}', target = 'n1', at = '1s', for = '1s' }}]"
-        );
-        let path = write_scenario(&folder, "case.toml", &sections);
-        let ran = run(&["run", &path, "-v", "--out", &inside(&folder, "out")]);
-        ran.exits(0).says(&format!("after the {section} ended")).says(&format!("(1 {section})"));
-        assert!(!ran.out.contains(&format!("{other} ended")), "{ran}");
     }
 }
 

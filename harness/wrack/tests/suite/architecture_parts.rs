@@ -4,6 +4,8 @@ use serde_json::Value;
 
 use crate::program::{Ran, run_in, write};
 
+wrack_cases::tests!("architecture_parts.cases");
+
 const MILLISECOND: f64 = 1e6;
 
 /// Runs an architecture once.
@@ -23,27 +25,6 @@ pub fn measured(ran: &Ran, slo: usize) -> f64 {
 fn is_near(ran: &Ran, slo: usize, expected: f64, tolerance: f64) {
     let value = measured(ran, slo);
     assert!((value - expected).abs() <= tolerance, "SLO {slo} is {value}, not {expected}: {ran}");
-}
-
-#[test]
-fn a_breaker_closes_although_it_refuses_the_siblings_of_its_trial() {
-    for (policy, step) in [
-        ("breaker", "{ call = 'left', fan_out = 4 }, 'right'"),
-        ("eject", "{ call = 'left', fan_out = 4 }, 'right'"),
-        ("breaker", "{ parallel = ['left', 'right'] }"),
-        ("breaker", "{ parallel = [['left', 'right'], { parallel = ['right', 'left'] }] }"),
-    ] {
-        run(&format!(
-            "workload.rate = '40/s'
-            phases = {{ faults = '3s', quiet = '7s' }}
-            service.api = {{ timeout = '1s', {policy} = {{ failures = 2, for = '1s' }}, calls = [{step}] }}
-            service.left.time = '5ms'
-            service.right.time = '9ms'
-            fault = [{{ kind = 'downstream-failure', target = ['left', 'right'], share = '100%', at = '1s', for = '1s' }}]
-            slo = [{{ metric = 'availability', after = '6s', at_least = '100%' }}]"
-        ))
-        .exits(0);
-    }
 }
 
 #[test]
@@ -77,52 +58,6 @@ fn the_name_of_an_endpoint_has_no_meaning() {
 }
 
 #[test]
-fn a_health_check_hides_only_the_endpoint_that_it_calls() {
-    run("workload = { rate = '40/s', mix = { status = 1 } }
-        phases = { faults = '2s', quiet = '2s' }
-        service.api = { endpoint.status.calls = ['orders.list'], health.endpoint = 'status' }
-        service.orders.endpoint = { list = {}, status = {} }")
-    .exits(0);
-}
-
-/// `web` calls `ledger`, which changes `target`. The fault loses the responses of one of those two calls.
-fn payment(of_web: &str, of_ledger: &str, lossy_call: &str) -> String {
-    format!(
-        "workload.rate = '30/s'
-        phases = {{ faults = '4s', quiet = '3s' }}
-        service.web = {{ timeout = '1s', attempts = 3, backoff = '10ms', promises.no-duplicate-effects = true, {of_web} }}
-        service.ledger = {{ replicas = 2, timeout = '100ms', backoff = '10ms', {of_ledger} }}
-        fault = [{{ kind = 'loss', call = '{lossy_call}', messages = 'responses', share = '30%', at = '1s', for = '3s' }}]
-        "
-    )
-}
-
-#[test]
-fn an_idempotency_key_covers_the_retries_of_its_call_and_no_others() {
-    const CONSUMER: &str = "queue.target = {}\nservice.mailer = { consumes = 'target', calls = ['mail'] }\nexternal.mail.effects = true";
-    for (step, target) in [
-        ("{ write = 'target' }", "store.target = {}"),
-        ("'target'", "external.target.effects = true"),
-        ("'target'", "service.target.calls = [{ write = 'db' }]\nstore.db = {}"),
-        ("{ publish = 'target' }", CONSUMER),
-    ] {
-        for (web_has_key, ledger_has_key, lossy_call, code) in [
-            (true, false, "web -> ledger", 0),
-            (false, false, "web -> ledger", 1),
-            (true, false, "ledger -> target", 1),
-            (false, true, "ledger -> target", 0),
-        ] {
-            let of_web = format!("calls = ['ledger'], idempotency_key = {web_has_key}");
-            let attempts = if lossy_call.starts_with("ledger") { 3 } else { 1 };
-            let of_ledger = format!(
-                "calls = [{step}], attempts = {attempts}, idempotency_key = {ledger_has_key}"
-            );
-            run(&(payment(&of_web, &of_ledger, lossy_call) + target)).exits(code);
-        }
-    }
-}
-
-#[test]
 fn a_lost_or_late_invalidation_is_noticed_only_by_readers() {
     let with_fault = |keys: &str| {
         run(&format!(
@@ -149,30 +84,6 @@ fn a_lost_or_late_invalidation_is_noticed_only_by_readers() {
         is_near(&ran, 1, expected_ms * MILLISECOND, 250.0 * MILLISECOND);
     }
     with_fault("target = 'db', towards = 'redis'").exits(2);
-}
-
-#[test]
-fn a_cache_returns_only_values_of_the_store_behind_it() {
-    let with_steps = |data: &str, put: &str, get: &str| {
-        run(&format!(
-            "workload = {{ rate = '40/s', keys = 3 }}
-            phases = {{ faults = '3s', quiet = '2s' }}
-            cache.redis.ttl = '300ms'
-            store.db.data = '{data}'
-            [service.api.endpoint]
-            fill.calls = [{{ read = 'db', cache = 'redis' }}]
-            get = {{ calls = [{get}], promises.bounded-staleness = '1s' }}
-            put.calls = [{{ write = 'db' }}, {put}]"
-        ))
-    };
-    let cached = "{ read = 'db', cache = 'redis' }";
-    let refused = with_steps("set", "{ write = 'redis' }", cached);
-    assert!(refused.code == 65 && refused.to_string().contains("invalidate"), "{refused}");
-    with_steps("set", "{ read = 'db' }, { write = 'redis' }", cached).exits(0);
-    for data in ["set", "register"] {
-        with_steps(data, "{ invalidate = 'redis' }", "{ read = 'redis' }, { read = 'db' }")
-            .exits(0);
-    }
 }
 
 #[test]
@@ -218,16 +129,6 @@ fn a_replica_is_late_in_receiving_and_in_replaying() {
         is_near(&ran, 0, commit_ms * MILLISECOND, 50.0 * MILLISECOND);
         is_near(&ran, 1, stale_ms * MILLISECOND, 70.0 * MILLISECOND);
     }
-}
-
-#[test]
-fn a_promoted_replica_has_the_writes_that_it_had_not_replayed() {
-    run("workload = { rate = '40/s', keys = 5 }
-        phases = { faults = '6s', quiet = '3s' }
-        store.db = { replicas = 1, replay_lag = '3s', data = 'set' }
-        action = [{ kind = 'fail-over', to = 'db-2', at = '4s' }]
-        service.api = { timeout = '1s', calls = [{ write = 'db' }], promises.no-lost-writes = true }")
-    .exits(0);
 }
 
 #[test]

@@ -6,6 +6,8 @@ use serde_json::Value;
 
 use crate::program::{Ran, inside, run, write};
 
+wrack_cases::tests!("architecture_slos.cases");
+
 /// The keys of an SLO, and the range in which its value must be: a percentage, seconds or a count.
 type Expected = (&'static str, RangeInclusive<f64>);
 
@@ -234,31 +236,6 @@ fn an_slo_that_selects_nothing_is_unknown() {
         ],
     );
     assert!(all.iter().all(|slo| slo["met"].is_null()), "{all:?}");
-}
-
-#[test]
-fn a_selection_without_a_meaning_is_refused() {
-    let latency = |keys| format!("metric = 'latency', at_most = '1s', {keys}");
-    let cases = [
-        (latency("endpoint = 'prodcut'"), "did you mean `product`?"),
-        (latency("service = 'paymnts'"), "did you mean `payments`?"),
-        (latency("call = 'lb -> db'"), "unknown call"),
-        (latency("service = 'db', endpoint = 'order'"), "cannot be combined"),
-        (latency("service = 'orders'"), "mix publishing and consuming"),
-        (latency("service = 'indexer'"), "indexer -> orders"),
-        ("metric = 'cache-hits', at_least = '1%', service = 'db'".into(), "it applies to `redis`"),
-        ("metric = 'cache-hits', at_least = '1%', call = 'api -> db'".into(), "accepts `service`"),
-        ("metric = 'drain-time', at_most = '1s'".into(), "needs `service` here"),
-        ("metric = 'convergence', at_most = '1s'".into(), "needs a `crdt` store"),
-        (
-            "metric = 'staleness', at_most = '1s', endpoint = 'order'".into(),
-            "it applies to `product`",
-        ),
-        ("metric = 'stale-hits', at_most = '1%'".into(), "does not apply to an architecture"),
-    ];
-    for (keys, message) in cases {
-        command(&["run"], SHOP, &[&keys]).exits(65).says(message);
-    }
 }
 
 #[test]

@@ -6,6 +6,8 @@ use serde_json::Value;
 
 use crate::program::{read_json, run_in, write};
 
+wrack_cases::tests!("architectures.cases");
+
 /// Reads from a replica, so a user can miss their own write.
 const STALE_SHOP: &str = "workload = { rate = '40/s', keys = 3, mix = { get = 3, put = 1 } }
 phases = { faults = '4s', quiet = '2s' }
@@ -14,54 +16,6 @@ store.db = { replicas = 1, lag = '500ms' }
 get = { calls = [{ read = 'db', from = 'replica' }], promises.read-your-writes = true }
 put.calls = [{ write = 'db' }]
 ";
-
-#[test]
-fn a_kept_regression_fails_until_the_architecture_is_fixed() {
-    let folder = tempfile::tempdir().unwrap();
-    let wrack = |line: &str| run_in(&folder, &Vec::from_iter(line.split_whitespace()));
-    let exits = |line: &str, code| {
-        let ran = wrack(line);
-        assert_eq!(ran.code, code, "{ran}");
-    };
-    write(folder.path(), "shop.toml", STALE_SHOP);
-    exits("run shop.toml", 1);
-    exits("shrink wrack-out/shop/reference/0", 0);
-    exits("keep wrack-shrunk/shop-reference.toml --max-runs 5 --out kept", 0);
-    exits("run kept", 1);
-    write(folder.path(), "shop.toml", STALE_SHOP.replace(", from = 'replica'", ""));
-    exits("run kept", 0);
-}
-
-#[test]
-fn a_sweep_draws_faults_for_an_architecture_that_has_none() {
-    let folder = tempfile::tempdir().unwrap();
-    let retries = "workload = { rate = '20/s', keys = 3 }
-        client = { timeout = '300ms', attempts = 3 }
-        service.api = { calls = ['payments'], promises.no-duplicate-effects = true }
-        external.payments = { time = '20ms', effects = true }";
-    write(folder.path(), "pay.toml", retries);
-    let calm = run_in(
-        &folder,
-        &["sweep", "pay.toml", "--seeds", "0..5", "--set", "fault=[]", "--out", "calm"],
-    );
-    assert_eq!(calm.code, 0, "{calm}");
-    let search = run_in(&folder, &["sweep", "pay.toml", "--seeds", "0..10"]);
-    assert!(search.code == 1 && search.out.contains("no-duplicate-effects"), "{search}");
-    write(folder.path(), "none.toml", format!("fault = []\n{retries}"));
-    run_in(&folder, &["sweep", "none.toml", "--seeds", "0..10", "--out", "none"]).exits(0);
-}
-
-#[test]
-fn a_sweep_and_a_live_gate_share_a_baseline() {
-    let folder = tempfile::tempdir().unwrap();
-    write(&folder, "a.toml", "workload.rate = '20/s'\nservice.api = { time = '5ms' }");
-    let run = |line: &str| run_in(&folder, &Vec::from_iter(line.split(' ')));
-    run("sweep a.toml --seeds 0..3 --out swept").exits(0).prints("a/random-faults");
-    run("gate swept --out g1 --write-baseline swept.json").exits(0);
-    run("gate a.toml --seeds 0..3 --out g2 --write-baseline live.json").exits(0);
-    run("gate a.toml --seeds 0..3 --out g3 --baseline swept.json").exits(0);
-    run("gate swept --out g4 --baseline live.json").exits(0);
-}
 
 #[test]
 fn a_promise_that_the_mix_cannot_test_is_unknown() {
@@ -75,22 +29,6 @@ fn a_promise_that_the_mix_cannot_test_is_unknown() {
         ),
         "{ran}"
     );
-}
-
-#[test]
-fn a_warm_cache_has_hits_from_the_first_request() {
-    let text = "workload = { rate = '50/s', keys = 5000 }
-        phases = { faults = '2s', quiet = '2s' }
-        service.api.calls = [{ read = 'db', cache = 'redis' }]
-        store.db = {}
-        slo = [{ metric = 'cache-hits', at_least = '95%' }]
-        cache.redis = { nodes = 3, ttl = '1h', warm = true }";
-    for (text, code) in [(text.to_owned(), 0), (text.replace("warm = true", "warm = false"), 1)] {
-        let folder = tempfile::tempdir().unwrap();
-        write(folder.path(), "cache.toml", text);
-        let ran = run_in(&folder, &["run", "cache.toml"]);
-        assert_eq!(ran.code, code, "{ran}");
-    }
 }
 
 /// The value of each SLO in seed 0 of a built-in scenario. Shares are in millionths, and times in nanoseconds.
@@ -139,18 +77,4 @@ fn tier_ci_two_hundred_services_on_a_thousand_nodes_run() {
     assert_eq!(ran.code, 0, "{ran}");
     let result = read_json(folder.path().join("wrack-out/large/reference/0/result.json"));
     assert!(result["nodes"].as_array().unwrap().len() > 1_000);
-}
-
-#[test]
-fn a_call_that_is_still_retrying_at_the_end_has_failed() {
-    let text = "workload.rate = '40/s'
-        client.timeout = '1s'
-        phases = { faults = '5s', quiet = '1s' }
-        service.api = { calls = ['slow'], timeout = '100ms', attempts = 1000, backoff_max = '100ms' }
-        external.slow = { time = '1ms', slow = { share = '100%', time = '1s' } }
-        slo = [{ metric = 'availability', call = 'api -> slow', at_least = '50%' }]";
-    let folder = tempfile::tempdir().unwrap();
-    write(folder.path(), "storm.toml", text);
-    let ran = run_in(&folder, &["run", "storm.toml", "--format", "json"]);
-    assert_eq!(ran.json()["runs"][0]["slos"][0]["met"], false, "{ran}");
 }

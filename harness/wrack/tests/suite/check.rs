@@ -8,64 +8,7 @@ use crate::program::{
     DATA, Ran, check_data, check_text, ran, root, run, short_scenario, wrack, write,
 };
 
-#[test]
-fn a_write_that_began_just_after_the_read_has_a_later_time_in_the_explanation() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.csv");
-    let rows = "0,read,x,1,1040000,1050010\n1,write,x,1,1050020,1060000\n";
-    std::fs::write(&path, format!("process,f,key,value,call_us,return_us\n{rows}")).unwrap();
-    run(&["check", path.to_str().unwrap()])
-        .exits(1)
-        .says("did not begin until later, at 1.050020 s");
-}
-
-#[test]
-fn the_exit_code_is_the_verdict() {
-    let cas = ["--model", "cas-register"];
-    check_data("etcd-fresh.log", &cas).exits(0);
-    check_data("etcd-stale.log", &cas).exits(1);
-    check_data("kv-stale.txt", &["--model", "kv"]).exits(1);
-    check_data("queue-c4-n1000-ok.jsonl.zst", &["--model", "queue"]).exits(0);
-    check_data("set20-c8-n1000-ok.jsonl", &["--model", "set"]).exits(0);
-    check_data("etcd-robustness", &["--model", "etcd", "--max-states", "1"]).exits(2);
-}
-
-#[test]
-fn a_history_that_proves_nothing_is_unknown() {
-    let judge = |lines: &str, words: &[&str]| check_text("history.edn", lines, words);
-    let failed = "{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :fail :f :write :value 1}\n";
-    judge(failed, &["--model", "register"]).exits(2).prints("no operation ended ok");
-    let queue = "{:process 0 :type :invoke :f :enqueue :value 1}\n{:process 0 :type :ok :f :enqueue :value 1}\n";
-    judge(queue, &["--model", "queue", "--guarantee", "CONS"])
-        .exits(2)
-        .prints("it does not apply to these functions");
-}
-
-#[test]
-fn every_guarantee_treats_the_empty_text_like_a_missing_key() {
-    let line = |kind, what: &str| format!("{{:process 0 :type :{kind} {what}}}\n");
-    let written = line("invoke", ":f :write :value \"a\"") + &line("ok", ":f :write :value \"a\"");
-    let read = line("invoke", ":f :read") + &line("ok", ":f :read :value \"\"");
-    let judge = |text: &str, guarantee| {
-        check_text("history.edn", text, &["--model", "kv", "--guarantee", guarantee]).code
-    };
-    assert_eq!(judge(&read, "CAUS"), 0);
-    assert_eq!(judge(&(written + &read), "LOST"), 1);
-}
-
-#[test]
-fn a_contradiction_is_explained_step_by_step() {
-    let ran = check_data("etcd-stale.log", &["--model", "cas-register", "--explain"]);
-    for line in [
-        "counterexample: linearizable",
-        "(1) process 2 wrote 179",
-        "the legal order (1) (2) leaves the value 196",
-        "this operation cannot come next: (3) process 5 read 179",
-        "of the failed cas, 4 observed another value",
-    ] {
-        ran.prints(line);
-    }
-}
+wrack_cases::tests!("check.cases");
 
 #[test]
 fn json_has_the_documented_fields() {
@@ -77,29 +20,6 @@ fn json_has_the_documented_fields() {
     assert_eq!(json["keys"], serde_json::json!([{"key": "", "verdict": "invalid"}]));
     assert_eq!(json["assumed"]["failed_cas"], "observed");
     assert!(json["algorithm"].is_string());
-}
-
-#[test]
-fn every_file_is_judged_even_if_one_cannot_be_read() {
-    let good = format!("{DATA}/etcd-fresh.log");
-    let readme = format!("{DATA}/README.md");
-    run(&["check", &readme, &good, "--model", "cas-register", "--from", "jepsen-log"])
-        .prints("etcd-fresh.log: valid");
-    run(&["check", &readme, &good, "--model", "cas-register"])
-        .exits(65)
-        .eprints("README.md:1:1")
-        .prints("etcd-fresh.log: valid");
-}
-
-#[test]
-fn invalid_options_exit_64() {
-    let refused = |words: &[&str], says: &str| {
-        check_data("etcd-fresh.log", words).exits(64).eprints(says);
-    };
-    refused(&["--model", "abacus"], "there is no model \"abacus\"");
-    refused(&["--model", "queue", "--initial", "0"], "does not accept the initial value 0");
-    refused(&["--model", "register", "--guarantee", "NONE"], "unknown guarantee \"NONE\"");
-    refused(&["--model", "register", "--from", "yaml"], "unknown format \"yaml\"");
 }
 
 #[test]
@@ -191,26 +111,6 @@ fn the_folder_of_a_jepsen_run_is_its_history() {
 }
 
 #[test]
-fn files_of_several_clients_are_merged_by_time() {
-    let folder = tempfile::tempdir().unwrap();
-    let event = |kind, f, value, time| {
-        format!(
-            "{{\"process\":0,\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value},\"time\":{time}}}\n"
-        )
-    };
-    let operation = |f, value, from: u64| {
-        event("invoke", f, value, from) + &event("ok", f, value, from + 1_000_000)
-    };
-    let files = [
-        ("one.jsonl", operation("write", 1, 1_000_000) + &operation("read", 1, 9_000_000)),
-        ("two.jsonl", operation("write", 2, 5_000_000)),
-    ];
-    let paths = files.map(|(name, text)| write(&folder, name, text));
-    let words = ["check", "--parts", &paths[0], &paths[1], "--model", "register", "--explain"];
-    run(&words).exits(1).prints("2 files are merged by time");
-}
-
-#[test]
 fn clock_error_extends_every_operation() {
     let text = "process,f,value,call,return\n0,write,1,0,5000000\n1,read,,7000000,8500000\n";
     let judge = |more: &[&str]| {
@@ -275,13 +175,6 @@ fn line(event: &str) -> String {
     format!("{{\"event\":{event}}}\n")
 }
 
-const END: &str = "\"end\",\"operations\":3";
-
-/// Runs `wrack check --follow` on a history whose last read returns this value.
-fn follow(last: i64, words: &[&str]) -> Ran {
-    check_text("history.jsonl", &(history(last) + &line(END)), &[&["--follow"], words].concat())
-}
-
 /// A history without its end event.
 fn history(last: i64) -> String {
     let mut text = "{\"format\":\"wrack-history\",\"version\":1}\n".to_owned();
@@ -296,25 +189,6 @@ fn history(last: i64) -> String {
     text +=
         &line("\"invoke\",\"ns\":50,\"id\":2,\"process\":1,\"key\":\"k\",\"function\":\"read\"");
     text + &line(&format!("\"ok\",\"ns\":60,\"id\":2,\"result\":{last}"))
-}
-
-#[test]
-fn a_history_is_followed_to_its_first_anomaly() {
-    let register = ["--model", "register"];
-    follow(2, &register).exits(0);
-    let ran = follow(1, &register);
-    ran.exits(1);
-    let why = "INVALID: Stale read: process 1 read k = 1 after";
-    ran.prints(why);
-    check_text("whole.jsonl", &(history(1) + &line(END)), &register).exits(1);
-    let json = ["--model", "register", "--guarantee", "RYW", "--format", "json"];
-    let ran = follow(1, &json);
-    ran.exits(0);
-    let json = ran.json();
-    assert_eq!(
-        (&json["verdict"], &json["judgements"][0]["code"]),
-        (&"valid".into(), &"RYW".into())
-    );
 }
 
 #[test]

@@ -2,29 +2,11 @@
 
 use crate::program::{Ran, run, short_scenario, wrack};
 
+wrack_cases::tests!("cli.cases");
+
 #[track_caller]
 fn check(words: &[&str], code: i32, contains: &str) {
     run(words).exits(code).says(contains);
-}
-
-#[test]
-fn usage_mistakes_exit_64() {
-    check(&["frobnicate"], 64, "unrecognized subcommand");
-    check(&["run"], 64, "required");
-    check(&["run", "scenarios", "--seed", "9007199254740992"], 64, "below 2^53");
-    check(&["run", "scenarios", "--seeds", "5..5"], 64, "the range is empty");
-    check(&["explain", "stale_locl_read"], 64, "did you mean \"stale_local_read\"?");
-    check(
-        &["run", "scenarios/raft/leader-isolated.toml", "--variant", "nothing"],
-        64,
-        "it has reference, stale_local_read",
-    );
-}
-
-#[test]
-fn a_file_that_is_not_there_exits_74() {
-    check(&["run", "scenarios/nowhere.toml"], 74, "scenarios/nowhere.toml");
-    check(&["report", "nowhere"], 74, "nowhere/result.json");
 }
 
 #[test]
@@ -89,23 +71,6 @@ fn tier_ci_everything_in_the_catalogue_can_be_explained() {
 }
 
 #[test]
-fn completions_and_manual_pages_are_printed() {
-    check(&["completions", "bash"], 0, "_wrack");
-    check(&["man"], 0, ".TH wrack");
-}
-
-#[test]
-fn a_new_scenario_is_ready_to_run() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("my-scenario");
-    let (path, out) = (path.to_str().unwrap(), folder.path().join("out"));
-    check(&["new", path], 0, "run it: wrack run");
-    check(&["new", path], 74, "exists");
-    let file = format!("{path}.toml");
-    check(&["run", &file, "--out", out.to_str().unwrap()], 0, "valid");
-}
-
-#[test]
 fn a_printed_command_quotes_a_path_that_a_shell_would_take_apart() {
     let folder = tempfile::tempdir().unwrap();
     let path = short_scenario(folder.path(), "my scenario", &[]);
@@ -156,16 +121,6 @@ fn a_scenario_with_ten_mistakes_prints_ten_located_diagnostics_and_exits_65() {
 }
 
 #[test]
-fn a_fault_that_never_touches_traffic_is_unknown_and_exits_2() {
-    let folder = tempfile::tempdir().unwrap();
-    let replace = [("at = \"1s\"\nfor = \"1s\"", "at = \"1s\"\nfor = \"1s\"\nshare = \"0%\"")];
-    let path = short_scenario(folder.path(), "no-effect", &replace);
-    let out = folder.path().join("out");
-    let words = ["run", path.to_str().unwrap(), "--out", out.to_str().unwrap()];
-    check(&words, 2, "unknown: fault latency");
-}
-
-#[test]
 fn a_pipe_that_closes_is_quiet() {
     let mut child = crate::program::wrack()
         .args(["schema"])
@@ -177,13 +132,4 @@ fn a_pipe_that_closes_is_quiet() {
     let output = child.wait_with_output().unwrap();
     assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
     assert_eq!(output.status.code(), Some(0));
-}
-
-#[test]
-fn run_with_v_shows_the_default_values_in_use() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = short_scenario(folder.path(), "short", &[]);
-    let out = folder.path().join("out");
-    let words = ["run", "-v", path.to_str().unwrap(), "--out", out.to_str().unwrap()];
-    check(&words, 0, "client.timeout = 500ms");
 }

@@ -7,6 +7,8 @@ use tempfile::TempDir;
 
 use crate::program::{Ran, TWO_SERVICES, read_json, run_in, write};
 
+wrack_cases::tests!("comparisons.cases");
+
 /// Reads take two trips of a client, and some milliseconds more.
 const OBJECTIVE: &str =
     "[[slo]]\nmetric = 'latency'\nfunction = 'read'\nquantile = 'p50'\nat_most = '50ms'\n";
@@ -146,12 +148,6 @@ fn a_comparison_names_what_meets_everything_and_is_the_same_in_parts() {
 }
 
 #[test]
-fn a_comparison_fails_if_no_point_meets_everything() {
-    let sweep = format!("{DISTANCES} --seeds 0..1 --set slo.0.at_most=1ms");
-    Project::with(OBJECTIVE).run(&sweep).exits(1).prints("FAIL No tested configuration meets");
-}
-
-#[test]
 fn other_random_draws_are_no_difference() {
     // `id` is only the key of the fault's random numbers.
     let project = Project::with(
@@ -198,23 +194,4 @@ fn figures_that_flatter_a_point_get_a_note_or_are_left_out() {
     sweep(&format!("{raft} --out start")).prints("failed before the system first served");
     sweep("budget.events=1000,1000000").exits(2).prints("1 configuration is inconclusive");
     assert_eq!(each(&project.comparison()["points"][0]["metrics"], "/distribution"), json!([null]));
-}
-
-#[test]
-fn a_comparison_says_where_a_guarantee_begins_to_break() {
-    let sweep = "sweep case.toml --set variant=blind_rmw --set workload.clients=8,1,6 --seeds 0..2 \
-                 --set workload.sessions=1 --set minimum={reads=1,ok_operations=1,overlapping_pairs=0}";
-    let beginning = "The linearizable guarantee is violated with 6 or 8 clients.";
-    Project::with("").run(sweep).exits(0).prints(beginning);
-}
-
-#[test]
-fn an_unexpected_anomaly_fails_a_comparison_even_if_another_point_is_good() {
-    let sweep = "sweep studies/designs --set alternative=crdt,raft --set fault.0.messages=peers --seeds 0..1 \
-                 --set phases.beyond_model=true --set variants.reference.expect=valid";
-    Project::with("")
-        .run(sweep)
-        .exits(1)
-        .prints("(unexpected)")
-        .prints("FAIL Only raft meets every SLO.");
 }

@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use crate::program::{Ran, read_json, root, run, run_in, short_scenario};
+use crate::program::{Ran, read_json, root, run, run_in};
+
+wrack_cases::tests!("embedded.cases");
 
 #[track_caller]
 fn check(folder: &Path, words: &[&str], code: i32, contains: &str) -> Ran {
@@ -36,18 +38,6 @@ fn tier_ci_every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
 }
 
 #[test]
-fn the_name_of_a_released_swarm_stands_for_the_search_of_its_reference() {
-    let folder = tempfile::tempdir().unwrap();
-    let check = |words: &[&str], code, contains: &str| check(folder.path(), words, code, contains);
-    check(&["run", "scenarios/ledger/swarm.toml"], 0, "using the built-in search ledger/swarm");
-    check(&["explain", "ledger/swarm"], 0, "Variants of payments\n  reference: valid\n\n");
-    check(&["gate", "ledger/swarm", "--seeds", "0..1"], 0, "PASS gate");
-    check(&["run", "mine/ledger/swarm.toml"], 74, "there is no such file");
-    check(&["new", "--copy", "paxos/swarm", "ledger/swarm"], 0, "wrote ledger/swarm.toml");
-    check(&["explain", "ledger/swarm"], 0, "Variants of paxos");
-}
-
-#[test]
 fn tier_ci_a_built_in_scenario_runs_as_its_file_does() {
     let folder = tempfile::tempdir().unwrap();
     let words = |scenario, out| ["run", scenario, "--variant", "stale_local_read", "--out", out];
@@ -75,34 +65,6 @@ fn all_scenarios_of_the_repository_are_built_in() {
     let path = |name: &String| format!("scenarios/{name}.toml");
     assert_eq!(built_in.iter().map(path).collect::<Vec<_>>(), files);
     assert!(files.len() >= 90, "{}", files.len());
-}
-
-#[test]
-fn a_file_takes_precedence_over_a_built_in_scenario() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path();
-    let prints = |contains: &str| check(path, &["run", NAME, "--format", "json"], 0, contains);
-    let built_in = "\nraft/leader-isolated ";
-    check(path, &["list", "scenarios"], 0, built_in);
-    std::fs::create_dir_all(path.join("scenarios/raft")).unwrap();
-    short_scenario(&path.join("scenarios/raft"), "leader-isolated", &[]);
-    prints(
-        "using scenarios/raft/leader-isolated.toml instead of the built-in raft/leader-isolated",
-    );
-    std::fs::create_dir(path.join("raft")).unwrap();
-    short_scenario(&path.join("raft"), "leader-isolated", &[]);
-    prints("using raft/leader-isolated.toml instead of the built-in raft/leader-isolated");
-    check(path, &["run", "raft"], 0, "using raft instead of the built-in raft");
-    let listed = check(path, &["list", "scenarios"], 0, "A short one (reference → valid)");
-    listed.prints("\nscenarios/raft/leader-isolated.toml ");
-    assert!(!listed.out.contains(built_in), "{}", listed.out);
-    // A folder without scenarios does not hide the built-in family of the same name.
-    std::fs::create_dir(path.join("retries")).unwrap();
-    std::fs::write(path.join("retries/Cargo.toml"), "[package]").unwrap();
-    check(path, &["run", "retries"], 0, "using the 2 built-in scenarios of retries");
-    check(path, &["run", "./retries"], 65, "retries/Cargo.toml");
-    std::fs::write(path.join("gate"), "twice = 0").unwrap();
-    check(path, &["gate", "retries", "--policy", "gate"], 65, "gate:1:9");
 }
 
 #[test]

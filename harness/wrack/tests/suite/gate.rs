@@ -5,9 +5,9 @@ mod changes;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::program::{
-    Ran, TWO_SERVICES, read_json, root, run, run_in, short_scenario, wrack, write, write_scenario,
-};
+use crate::program::{Ran, TWO_SERVICES, read_json, root, run, short_scenario, wrack, write};
+
+wrack_cases::tests!("gate.cases");
 
 /// A folder with one scenario, and a gate over it.
 struct Gated {
@@ -189,48 +189,6 @@ fn a_baseline_survives_what_does_not_change_the_runs() {
     gated.gate(&BASELINE).says("the scenario has changed since the baseline");
 }
 
-/// An outbox whose relay gives up on some events while the broker's link is lossy.
-const LOSSY_OUTBOX: &str = "[design]\nname = 'outbox'\nattempts = 0\nbackoff = '50ms'\npoll = '100ms'\n\
-    [workload]\nname = 'append-set'\nrate = '60/s'\nmix = { add = 1 }\n\
-    [[fault]]\nkind = 'loss'\nshare = '30%'\ntarget = 'broker'\ndirection = 'in'\nat = '1s'\nfor = '3s'\nmin_effect = 0\n\
-    [phases]\nfaults = '4s'\nquiet = '3s'\nbeyond_model = true\n[minimum]\noverlapping_pairs = 0\nreads = 0\n";
-
-#[test]
-fn a_growing_backlog_fails_without_an_slo_and_gives_one_finding() {
-    let folder = tempfile::tempdir().unwrap();
-    write_scenario(&folder, "orders.toml", LOSSY_OUTBOX);
-    let gate = |more: &str| {
-        let line = format!("gate orders.toml --seeds 0..5 --set fault.0.share=1% {more}");
-        run_in(&folder, &Vec::from_iter(line.split(' ')))
-    };
-    gate("--write-baseline baseline.json").exits(0);
-    let slower = gate("--baseline baseline.json --set design.poll=2s");
-    slower.exits(3).prints("event-lag").prints("peak-backlog");
-    let findings = &read_json(folder.path().join("wrack-gate/gate.json"))["cases"][0]["findings"];
-    assert_eq!(findings.as_array().unwrap().len(), 1, "{}", slower.out);
-}
-
-#[test]
-fn an_accepted_loss_fails_again_when_the_same_seeds_lose_much_more() {
-    let folder = tempfile::tempdir().unwrap();
-    write_scenario(
-        &folder,
-        "orders.toml",
-        LOSSY_OUTBOX.replace("attempts = 0", "attempts = 1").as_str(),
-    );
-    let allowance = "[[allow]]\nscenario = 'orders'\nvariant = 'reference'\nfinding = 'MISS'\n\
-                     because = 'support replays dead letters'\nuntil = 2999-01-01\n";
-    write(&folder, "gate.toml", allowance);
-    let gate = |more: &str| {
-        let line = format!("gate orders.toml --seeds 0..6 --policy gate.toml {more}");
-        run_in(&folder, &Vec::from_iter(line.split(' ')))
-    };
-    gate("--write-baseline baseline.json").exits(1);
-    gate("--baseline baseline.json").exits(0);
-    let grown = gate("--baseline baseline.json --set fault.0.share=95%");
-    grown.exits(3).prints("growing violation").prints("was 6 of 6 seeds").prints("violations, now");
-}
-
 #[test]
 #[cfg(unix)]
 fn the_scripts_for_shards_end_in_the_gate_with_its_policy_baseline_and_reports() {
@@ -263,26 +221,6 @@ fn the_scripts_for_shards_end_in_the_gate_with_its_policy_baseline_and_reports()
 }
 
 #[test]
-fn the_figures_of_the_gate_show_a_store_that_is_frozen_for_half_of_the_run() {
-    let gated = Gated::good();
-    let edits = [
-        ("kind = \"latency\"", "kind = \"pause\""),
-        ("target = { some = \"all\" }", "target = [\"n1\", \"n2\", \"n3\"]"),
-        ("for = \"1s\"", "for = \"5s\""),
-        ("faults = \"3s\"", "faults = \"9s\"\nbeyond_model = true"),
-        ("[minimum]", "[client]\ntimeout = \"200ms\"\nattempts = 1\n[minimum]"),
-    ];
-    short_scenario(gated.folder.path(), "short", &edits);
-    let ran = gated.gate(&["--format", "json"]);
-    let gate = ran.json();
-    let figure = |name: &str| gate["cases"][0]["metrics"][name]["number"].as_u64().unwrap();
-    for share in ["ok-share", "invoked-ok-share"] {
-        assert!((480_000..520_000).contains(&figure(share)), "{}", ran.out);
-    }
-    assert!(figure("latency-p99") >= 200_000_000 && figure("service-time-p99") < 200_000_000);
-}
-
-#[test]
 fn an_unknown_result_exits_2_and_is_an_error_in_junit() {
     let gated = Gated::good();
     gated.write("gate.toml", "minimum = { ok_operations = 1000000 }\n");
@@ -304,122 +242,11 @@ fn an_unknown_result_exits_2_and_is_an_error_in_junit() {
 }
 
 #[test]
-fn no_scenario_at_all_exits_2() {
-    let gated = Gated::good();
-    let empty = gated.path("empty");
-    std::fs::create_dir(&empty).unwrap();
-    let gated = Gated { scenario: empty, ..gated };
-    gated.gate(&[]).exits(2).says("no scenario ran");
-    assert!(gated.read("out/junit.xml").contains("<error"));
-}
-
-#[test]
 fn a_variant_that_only_the_baseline_contains_exits_2() {
     let gated = Gated::good();
     gated.gate(&WRITE);
     gated.replace("\"variant\": \"reference\"", "\"variant\": \"another\"");
     gated.gate(&BASELINE).exits(2).says("another is in the baseline, but did not run");
-}
-
-#[test]
-fn invalid_files_exit_65_with_their_location_and_invalid_options_64() {
-    let gated = Gated::good();
-    gated.write("gate.toml", "twice = 1\nseedz = \"0..20\"\n");
-    gated.gate(&POLICY).exits(65).says("gate.toml:2:1");
-    gated.write("gate.toml", "[[metric]]\nname = \"latency\"\nratio = 5\n");
-    gated.gate(&POLICY).exits(65).says("a number needs its unit: \"5%\"");
-    gated.write("baseline.json", "{ \"format\": 9 }");
-    gated.gate(&BASELINE).exits(65).says("format 9 is not known");
-    gated.gate(&["--policy", "@nowhere.toml"]).exits(74).says("nowhere.toml");
-    gated.gate(&["--today", "soon"]).exits(64).says("2027-01-31");
-    run(&["gate"]).exits(64).says("required");
-    gated.gate(&[text(&gated.scenario)]).exits(65).says("have the same name");
-}
-
-#[test]
-fn an_exhausted_error_budget_fails_and_shows_which_alerts_fire() {
-    let gated = Gated::good();
-    let text_of = std::fs::read_to_string(&gated.scenario).unwrap();
-    let with = |budget: &str| {
-        let outage = "[[fault]]\nkind = \"partition\"\nshape = \"isolate\"\ntarget = { some = \"clients\" }\n\
-                      at = \"1s\"\nfor = \"1s\"\n\n[[fault]]";
-        let text = text_of.replacen("[[fault]]", outage, 1).replace(
-            "target = { some = \"all\" }\nat = \"1s\"",
-            "target = { some = \"all\" }\nat = \"2s\"",
-        );
-        std::fs::write(&gated.scenario, format!("{text}\n{budget}")).unwrap();
-    };
-    with("[alert]\nobjective = \"99.99%\"\n");
-    let spent = gated.gate(&[]);
-    spent.exits(1).says("short: error-budget");
-    let out = gated.path("run");
-    run(&["run", text(&gated.scenario), "--out", text(&out), "-v"])
-        .exits(1)
-        .says("MISSED  error-budget at most 100% spent")
-        .says("page    burn rate 14.4 over 1h/5m: ");
-    let value =
-        run(&["run", text(&gated.scenario), "--out", text(&out), "--format", "json"]).json();
-    let alerts = value["runs"][0]["alerts"].as_array().unwrap();
-    assert_eq!((alerts.len(), &alerts[0]["windows"]), (4, &"1h/5m".into()));
-    with("[alert]\nobjective = \"50%\"\nevents = 100000\n");
-    gated.gate(&[]).exits(2).says("error-budget SLO could not be evaluated in any seed");
-}
-
-#[test]
-fn a_missed_objective_is_at_the_line_of_its_section() {
-    let gated = Gated::good();
-    let start = std::fs::read_to_string(&gated.scenario).unwrap();
-    let slo =
-        |bound| format!("\n[[slo]]\nmetric = 'latency'\nquantile = 'p50'\nat_most = '{bound}'\n");
-    std::fs::write(&gated.scenario, format!("{start}{}{}", slo("1h"), slo("1us"))).unwrap();
-    let line = start.lines().count() + 7;
-    gated.gate(&[]).exits(1).says(&format!("short.toml:{line}\n"));
-    let sarif = read_json(gated.path("out/wrack.sarif"));
-    let location = &sarif["runs"][0]["results"][0]["locations"][0]["physicalLocation"];
-    assert_eq!(location["region"]["startLine"], line);
-}
-
-#[test]
-fn a_missed_slo_that_is_inherited_is_at_its_line_in_the_shared_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let slo = |quantile, bound| {
-        format!("[[slo]]\nmetric = 'latency'\nquantile = '{quantile}'\nat_most = '{bound}'\n")
-    };
-    let parts = "phases = { faults = '2s', quiet = '1s' }\nservice.api.time = '5ms'\n";
-    let shared = format!("{parts}{}{}", slo("p50", "1h"), slo("p90", "1us"));
-    crate::program::write(&folder, "shop.toml", shared);
-    crate::program::write(
-        &folder,
-        "own.toml",
-        format!("architecture = 'shop.toml'\n{}", slo("p50", "1us")),
-    );
-    let gate = run_in(&folder, &["gate", "own.toml", "--seeds", "0..1"]);
-    gate.exits(1).says("own.toml:2\n").says("shop.toml:7\n");
-}
-
-#[test]
-fn a_path_without_a_folder_names_the_same_scenario_in_the_second_process() {
-    let gated = Gated::good();
-    let here = |words: &[&str]| run_in(&gated.folder, words);
-    here(&["gate", "short.toml", "--seeds", "0..1"]).exits(0).says("PASS gate");
-    here(&["verify-determinism", "short.toml"]).exits(0).says("same: short\n");
-}
-
-#[test]
-fn kept_regressions_run_first() {
-    let gated = Gated::good();
-    let folder = gated.path("regressions");
-    std::fs::create_dir(&folder).unwrap();
-    let kept = short_scenario(&folder, "zz-late", &[]);
-    let json = gated.gate(&[text(&kept), "--format", "json"]).out;
-    let value: serde_json::Value = serde_json::from_str(&json).unwrap();
-    assert_eq!(value["cases"][0]["scenario"], "regressions/zz-late");
-}
-
-#[test]
-fn the_policy_of_the_project_requires_twenty_seeds() {
-    let gated = Gated::good();
-    gated.gate(&["--policy", "ci/gate.toml"]).exits(2).says("2 seeds ran: at least 20 are needed");
 }
 
 #[test]

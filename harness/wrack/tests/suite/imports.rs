@@ -8,6 +8,8 @@ use tempfile::{TempDir, tempdir};
 
 use crate::program::{Ran, inside, read_json, run_in, write};
 
+wrack_cases::tests!("imports.cases");
+
 const SHARED: &str = r#"title = "Shared"
 
 [workload]
@@ -61,25 +63,6 @@ fn values(timeout: &str) -> String {
 }
 
 #[test]
-fn a_scenario_overlays_the_shared_file_and_settings_apply_last() {
-    let folder = project("[[slo]]\nmetric = \"latency\"\nquantile = \"p99\"\nat_most = \"40ms\"");
-    run(&folder).exits(1).prints("at most 40 ms");
-    let stored = result(&folder);
-    assert_eq!(stored["title"], "tests/own");
-    assert_eq!(stored["slos"].as_array().unwrap().len(), 2);
-    run_in(&folder, &["run", SCENARIO, "--set", "external.payments.time=30ms"]).exits(0);
-}
-
-#[test]
-fn a_mistake_in_the_shared_file_has_its_line() {
-    let folder = project("");
-    write(&folder, "base/shared.toml", SHARED.replace("\"50ms\"", "50"));
-    run(&folder).exits(65).eprints("shared.toml:11:8");
-    fs::remove_file(folder.path().join("base/shared.toml")).unwrap();
-    run(&folder).exits(65).eprints("own.toml:1:16");
-}
-
-#[test]
 fn a_result_has_the_hash_of_its_files_and_replays_without_them() {
     let folder = with_timeout(r#"file = "values.yaml", key = "api.payments.timeout""#);
     write(&folder, "tests/values.yaml", values("2s"));
@@ -96,32 +79,6 @@ fn a_result_has_the_hash_of_its_files_and_replays_without_them() {
 }
 
 #[test]
-fn the_gate_fails_when_only_the_configuration_changes() {
-    let folder = project("");
-    let reference = r#"{ file = "deploy/values.yaml", key = "api.payments.timeout" }"#;
-    write(&folder, "base/shared.toml", SHARED.replace("\"1s\"", reference));
-    let gate =
-        |flag| run_in(&folder, &["gate", SCENARIO, "--seeds", "0..2", flag, "baseline.json"]);
-    write(&folder, "base/deploy/values.yaml", values("1s"));
-    gate("--write-baseline").exits(0);
-    gate("--baseline").exits(0);
-    write(&folder, "base/deploy/values.yaml", values("40ms"));
-    gate("--baseline").exits(1).says("availability");
-}
-
-#[test]
-fn a_stored_sweep_is_out_of_date_once_a_value_that_it_read_changes() {
-    let folder = with_timeout(r#"file = "values.yaml", key = "api.payments.timeout""#);
-    write(&folder, "tests/values.yaml", values("1s"));
-    run_in(&folder, &["sweep", SCENARIO, "--seeds", "0..2", "--set", "fault=[]", "--out", "swept"])
-        .exits(0);
-    write(&folder, "tests/values.yaml", values("1s") + "other: 1");
-    run_in(&folder, &["gate", "swept"]).exits(0);
-    write(&folder, "tests/values.yaml", values("40ms"));
-    run_in(&folder, &["gate", "swept"]).exits(65).eprints("is out of date");
-}
-
-#[test]
 fn every_format_has_values_and_keeps_its_secrets() {
     for (file, text, key) in [
         ("a.yaml", values("1500"), "api.payments.timeout"),
@@ -135,26 +92,6 @@ fn every_format_has_values_and_keeps_its_secrets() {
         ran.exits(0).eprints(&format!("read {key} = \"1.5s\" from ../{file}"));
         assert!(!format!("{ran}{}", result(&folder)).contains(PASSWORD));
     }
-}
-
-#[test]
-fn a_bad_reference_is_located_and_shows_no_other_value() {
-    let unclosed = format!("a: [\nb: {PASSWORD}: \"");
-    for (key, text, expected) in [
-        ("api.payments.timeot", values("1s"), "did you mean `api.payments.timeout`?"),
-        ("api.payments.timeout", values("1500"), "such as `unit = \"ms\"`"),
-        ("api.payments", values("1s"), "not a single value"),
-        ("api.password", values("1s"), "could be a secret"),
-        ("a", "a: 1s\n---\na: 2s".into(), "has different values for `a`"),
-        ("a", unclosed, "cannot read in line"),
-    ] {
-        let folder = with_timeout(&format!("file = 'a.yaml', key = '{key}'"));
-        write(&folder, "tests/a.yaml", text);
-        let ran = run(&folder);
-        ran.exits(65).eprints("own.toml:3:").eprints(expected);
-        assert!(!ran.to_string().contains(PASSWORD), "{ran}");
-    }
-    run(&with_timeout("file = 'a.yaml', key = 'a'")).exits(65).eprints("cannot read tests/a.yaml");
 }
 
 /// A service with this `time` that gets about 8,000 requests over a network without delay.
@@ -198,19 +135,6 @@ fn simulated_percentiles_match_the_given_ones() {
     let at_20_ms = odds / (1.0 + odds);
     let given = [(10.0, 0.5), (80.0, 0.99), (1_000.0, 0.999), (2_000.0, 1.0)];
     check_shares(&folder, &[&given[..], &[(4.9, 0.0), (20.0, at_20_ms)]].concat());
-}
-
-#[test]
-fn percentiles_that_describe_no_distribution_are_refused() {
-    for (time, expected) in [
-        ("{ p50 = '10ms', p99 = '8ms' }", "`p99` is shorter than `p50`"),
-        ("{ p999 = '1s', 'p99.9' = '1s' }", "are the same percentile"),
-        ("{ p50 = '10ms' }", "needs two or more"),
-        ("{ p50 = '10ms', p97.5 = '1s' }", "needs quotes"),
-        ("{ p50 = 10, p99 = 80 }", "a number needs its unit"),
-    ] {
-        run(&timed(time)).exits(65).eprints(expected);
-    }
 }
 
 #[test]

@@ -4,6 +4,8 @@ use serde_json::{Value, json};
 
 use crate::program::{DATA, check_data, run};
 
+wrack_cases::tests!("isolation.cases");
+
 fn levels(file: &str, model: &str) -> Value {
     let ran = check_data(file, &["--model", model, "--format", "json"]);
     let json = ran.json();
@@ -49,18 +51,6 @@ fn without_times_strict_levels_can_only_be_refuted() {
 }
 
 #[test]
-fn the_selected_level_decides_the_verdict() {
-    let words = |level: &'static str| ["--model", "rw-register", "--consistency", level];
-    check_data("rw-write-skew-t0.jsonl", &words("snapshot-isolation")).exits(0);
-    check_data("rw-write-skew-t0.jsonl", &words("serializable")).exits(1);
-    let strict = check_data("not-causal.awdit.txt", &words("strict-serializable"));
-    assert_eq!(strict.code, 2, "it has no times: {}", strict.out);
-    check_data("rw-write-skew-t0.jsonl", &words("serializeable")).exits(64).eprints("serializable");
-    let registers = ["--model", "register", "--consistency", "causal"];
-    check_data("etcd-fresh.log", &registers).exits(64).eprints("list-append or rw-register");
-}
-
-#[test]
 fn a_level_of_elle_is_judged_as_itself_or_refused_with_a_stronger_one() {
     let folder = tempfile::tempdir().unwrap();
     let (path, proof) = (folder.path().join("late.edn"), folder.path().join("proof.json"));
@@ -95,20 +85,6 @@ fn a_level_of_elle_is_judged_as_itself_or_refused_with_a_stronger_one() {
 }
 
 #[test]
-fn a_lost_update_is_explained_step_by_step() {
-    let ran = check_data("lost-update.plume.txt", &["--model", "rw-register", "--explain"]);
-    ran.exits(1);
-    for line in ["lost-update", "both overwrote it", "snapshot-isolation                 violated"]
-    {
-        ran.prints(line);
-    }
-    let skew = check_data("rw-write-skew-t0.jsonl", &["--model", "rw-register", "--explain"]);
-    for line in ["Write skew: T", " rw ", "before T", "counterexample: repeatable-read"] {
-        skew.prints(line);
-    }
-}
-
-#[test]
 fn a_certificate_is_verified_against_its_history() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("certificate.json");
@@ -132,14 +108,4 @@ fn a_certificate_is_verified_against_its_history() {
     );
     std::fs::write(path, "{\"format\": 1}").unwrap();
     run(&["verify-certificate", path, &history]).exits(65).eprints("certificate.json:1:");
-}
-
-#[test]
-fn levels_and_anomalies_can_be_explained() {
-    let page = |name: &str| run(&["explain", name]).out;
-    assert!(page("snapshot-isolation").contains("G-nonadjacent"));
-    assert!(page("G-single").contains("anomaly of transactions"));
-    assert!(page("list-append").contains("--consistency"));
-    assert!(run(&["list", "models"]).out.contains("rw-register"));
-    assert!(run(&["list", "guarantees"]).out.contains("strong-session-snapshot-isolation"));
 }

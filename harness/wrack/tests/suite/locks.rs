@@ -4,6 +4,8 @@ use std::fmt::Write;
 
 use crate::program::{Ran, check_text};
 
+wrack_cases::tests!("locks.cases");
+
 /// Checks rows `process f key start_ms result`, separated by commas. Each operation lasts 2 ms, or
 /// until the end that follows its start after a dash. The result `?` is a timeout, `-` none.
 fn lock(rows: &str, model: &str) -> Ran {
@@ -144,41 +146,4 @@ fn long_histories_of_an_unordered_queue_with_timeouts_are_decided() {
                  9000,dequeue,,,ok,90002,90003\n\
                  9000,dequeue,,-1,ok,90004,90005\n";
     says(&judge(history(u64::MAX) + stays), 1, "returned nothing, but enqueue(-1)");
-}
-
-/// Checks consecutive operations of a bank: function, argument and result.
-fn bank(operations: &[[&str; 3]], words: &[&str]) -> Ran {
-    let lines = operations.iter().flat_map(|[function, asked, answered]| {
-        [("invoke", asked), ("ok", answered)].map(|(kind, value)| {
-            format!("{{:type :{kind} :process 0 :f :{function} :value {value}}}\n")
-        })
-    });
-    check_text("bank.edn", &lines.collect::<String>(), &[&["--explain"], words].concat())
-}
-
-#[test]
-fn a_bank_may_read_bare_balances() {
-    let moved = |transfer, read| {
-        [["read", "nil", "[6 6]"], ["transfer", transfer, transfer], ["read", "nil", read]]
-    };
-    says(&bank(&moved("[0 1 2]", "[4 8]"), &["--initial", "[6 6]"]), 0, "counted from 0");
-    says(&bank(&moved("[0 1 2]", "[8 4]"), &["--initial", "[6 6]"]), 1, "INVALID: Wrong balance");
-    says(&bank(&moved("[0 1 2]", "[4 6]"), &[]), 1, "a total of 10 instead of 12");
-    says(&bank(&moved("[1 2 2]", "[4 8]"), &["--initial", "{1 6, 2 6}"]), 0, "counted from 1");
-    says(&bank(&moved("[1 2 2]", "[4 8]"), &["--initial", "[6 6]"]), 65, "count from 0");
-    let named = moved("{:from :x :to :y :amount 2}", "[4 8]");
-    says(&bank(&named, &["--initial", "{:x 6, :y 6}"]), 65, "balances without accounts");
-}
-
-#[test]
-fn a_transfer_may_create_an_account_or_be_refused() {
-    let asked = "{:from 1 :to 2 :amount 4}";
-    let ran = |answer, read| {
-        let operations = [["transfer", asked, answer], ["read", "nil", read]];
-        bank(&operations, &["--initial", "{1 3, 2 0}"])
-    };
-    says(&ran("false", "{1 3, 2 0}"), 0, "valid");
-    says(&ran("{:from 1 :to 9 :amount 2}", "{1 1, 2 0, 9 2}"), 0, "what the completion says");
-    says(&ran("{:from 1 :to 9 :amount 2}", "{1 3, 2 0, 9 2}"), 1, "a total of 5 instead of 3");
-    says(&ran("{:from 1 :to 9 :amount 2}", "{1 1, 2 0, 8 2}"), 1, "the accounts 1, 2 and 8");
 }

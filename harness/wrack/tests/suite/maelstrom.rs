@@ -11,6 +11,8 @@ use std::time::Duration;
 
 use crate::program::{Ran, root, run_in, wrack};
 
+wrack_cases::tests!("maelstrom.cases");
+
 /// Runs the node of `tests/maelstrom` with these flags, and with arguments after `--`.
 fn test(folder: &Path, flags: &str) -> Ran {
     let node = root().join("harness/wrack/tests/maelstrom/node.py");
@@ -21,71 +23,7 @@ fn test(folder: &Path, flags: &str) -> Ran {
     Ran::of(command.arg("--").arg(node).args(arguments.split_whitespace()))
 }
 
-/// Checks the exit code, and that the first line contains this text.
-#[track_caller]
-fn check(flags: &str, code: i32, expected: &str) {
-    let folder = tempfile::tempdir().unwrap();
-    let ran = test(folder.path(), flags);
-    ran.exits(code);
-    let first = ran.out.lines().next().unwrap_or(&ran.err);
-    assert!(first.contains(expected), "{flags}: {first}");
-}
-
 const VALID: &str = "valid: 1 seed, ";
-
-#[test]
-fn tier_ci_right_nodes_are_valid_in_all_workloads() {
-    check("-w echo --node-count 2", 0, VALID);
-    check("-w unique-ids --node-count 3 --nemesis pause --nemesis-interval 1", 0, VALID);
-    check("-w broadcast --node-count 3", 0, VALID);
-    check("-w g-set --node-count 1", 0, VALID);
-    check("-w g-counter --node-count 1 -- sums", 0, VALID);
-    check("-w pn-counter --node-count 1 -- sums", 0, VALID);
-    check("-w kafka --node-count 1", 0, VALID);
-    check("-w lin-kv --node-count 1", 0, VALID);
-    check("-w txn-list-append --node-count 1", 0, VALID);
-    check("-w txn-rw-register --node-count 1", 0, VALID);
-}
-
-#[test]
-fn wrong_answers_are_found() {
-    check("-w echo --node-count 1 -- echoes-another-text", 1, "has the text of its request");
-    check("-w unique-ids --node-count 2 -- counts-alone", 1, "INVALID: Duplicate ID");
-    check("-w g-counter --node-count 1 -- sums loses-an-add", 1, "INVALID: Counter too low");
-    check("-w lin-kv --node-count 1 -- swaps-anyway", 1, "INVALID: Stale compare-and-set");
-}
-
-/// The final state of every node counts, not that of some of them.
-#[test]
-fn tier_ci_a_node_that_forgets_everything_now_and_then_is_found() {
-    check("-w broadcast --node-count 3 -- forgets", 1, "INVALID: Replicas diverged");
-}
-
-#[test]
-fn there_is_no_such_key_is_an_answer() {
-    check("-w lin-kv --node-count 1 -- forgets-keys", 1, "INVALID: Stale read");
-}
-
-#[test]
-fn a_reply_to_a_transaction_has_all_of_its_operations() {
-    let expected = "`txn_ok` has as many operations as its request";
-    check("-w txn-list-append --node-count 1 -- drops-an-operation", 1, expected);
-}
-
-/// Each finding quotes the line that shows it.
-#[test]
-fn tier_ci_violations_of_the_protocol_are_found() {
-    let line = "\"each line of standard output is a message\" was false on n0 at ";
-    check("-w echo --node-count 1 -- prints", 1, line);
-    check("-w echo --node-count 1 -- prints", 1, ": got echo: expected value at line 1 column 1");
-    check("-w echo --node-count 1 -- has-no-name", 1, "{\"src\": null, ");
-    check("-w echo --node-count 1 -- knows-a-stranger", 1, "there is no n99");
-    let expected = "the client sent no message with the number 1000000";
-    check("-w echo --node-count 1 -- answers-nothing", 1, expected);
-    check("-w echo --node-count 1 -- has-a-list-as-body", 1, "expected a map");
-    check("-w echo --node-count 1 -- writes-half-a-character", 1, line);
-    check("-w echo --node-count 2 -- stops", 1, "its standard error ends with: out of ideas");
-}
 
 #[test]
 fn tier_ci_harmless_mistakes_are_shown_once_with_their_line() {
@@ -131,18 +69,6 @@ fn programs_that_are_no_nodes_are_explained() {
     check("cat /dev/zero", 2, "it wrote more than 64 MiB without a line break");
 }
 
-/// Polls that return nothing do not hide them.
-#[test]
-fn entries_that_a_log_lost_at_its_end_are_found() {
-    check("-w kafka --node-count 1 -- loses-the-last-entries", 1, "Lost entry: append(");
-}
-
-#[test]
-fn a_long_history_of_one_key_is_judged() {
-    let flags = "-w lin-kv --node-count 1 --rate 200 --max-writes-per-key 100000 --concurrency 20";
-    check(flags, 0, "valid: 1 seed, 1,6");
-}
-
 /// The clock stands still while a node works.
 #[test]
 fn tier_ci_a_slow_machine_does_not_change_the_verdict() {
@@ -153,38 +79,6 @@ fn tier_ci_a_slow_machine_does_not_change_the_verdict() {
         ran.out.split("\nnext").next().unwrap().to_owned()
     };
     assert_eq!(operations(""), operations("is-slow"));
-}
-
-/// A node that passes each message on once loses those that a partition stops, with any seed.
-#[test]
-fn tier_ci_a_partition_is_never_survived_by_luck() {
-    for seed in 0..3 {
-        let faults = "--nemesis partition --nemesis-interval 1";
-        check(
-            &format!("-w broadcast --node-count 4 {faults} --seed {seed}"),
-            1,
-            "INVALID: Lost write",
-        );
-    }
-    check(
-        "-w lin-kv --node-count 1 --nemesis crash --nemesis-interval 1",
-        1,
-        "INVALID: Stale read",
-    );
-}
-
-#[test]
-fn a_run_that_proves_nothing_is_unknown() {
-    check("-w g-set --node-count 1 --rate 0.2", 2, "unknown: ");
-}
-
-#[test]
-fn a_partition_cannot_matter_to_nodes_that_send_each_other_nothing() {
-    let faults = "--nemesis partition --nemesis-interval 1";
-    check(&format!("-w unique-ids --node-count 2 {faults}"), 0, "valid: ");
-    // A crash always matters.
-    let late = "--nemesis crash --nemesis-interval 1 --rate 0.5";
-    check(&format!("-w unique-ids --node-count 2 {late}"), 2, "unknown: ");
 }
 
 #[test]
@@ -234,15 +128,6 @@ fn a_client_stays_at_its_node_when_that_crashes() {
     assert!(nodes.values().all(|nodes| nodes.len() == 1), "{nodes:?}");
 }
 
-#[test]
-fn a_node_that_depends_on_more_than_its_messages_is_named() {
-    let folder = tempfile::tempdir().unwrap();
-    let random = test(folder.path(), "-w unique-ids --node-count 2 -- draws-numbers");
-    random.exits(0);
-    let why = "the nodes do not repeat this run: they use random numbers or the time";
-    random.eprints(why).eprints(" is the first that differs");
-}
-
 /// A clock that jumps to the next message would end the run before they fire, and blame a node that repeats lost messages.
 #[test]
 fn tier_ci_timers_are_found_and_follow_virtual_time() {
@@ -263,17 +148,6 @@ fn tier_ci_timers_are_found_and_follow_virtual_time() {
     }
 }
 
-#[test]
-fn timers_of_a_runtime_are_none_of_the_program() {
-    check("-w echo --node-count 1 --time virtual -- has-a-thread-of-tokio", 0, VALID);
-    check("-w echo --node-count 1 --time virtual -- has-a-thread-of-older-tokio", 0, VALID);
-    check("-w echo --node-count 1 --time virtual -- has-a-thread-of-java", 0, VALID);
-    let folder = tempfile::tempdir().unwrap();
-    let variables = "echo $GOGC $GOMEMLIMIT >&2";
-    let words = ["maelstrom", "test", "-w", "echo", "--bin", "sh", "--", "-c", variables];
-    run_in(folder.path(), &words).eprints("its standard error ends with: off 128MiB");
-}
-
 /// Many people call their program `node`, as the runtime of JavaScript is called.
 #[test]
 fn a_program_called_node_gets_its_own_arguments_only() {
@@ -283,26 +157,6 @@ fn a_program_called_node_gets_its_own_arguments_only() {
     fs::set_permissions(&node, fs::Permissions::from_mode(0o755)).unwrap();
     let words = ["maelstrom", "test", "-w", "echo", "--bin", "./node", "--", "one"];
     run_in(folder.path(), &words).eprints("ends with: arguments: one.");
-}
-
-#[test]
-fn a_folder_does_not_hide_the_program_of_the_same_name() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::create_dir(folder.path().join("python3")).unwrap();
-    test(folder.path(), "-w echo --node-count 1").exits(0);
-}
-
-/// The command and the folder name the whole seed: without its branches, they are those of another run.
-#[test]
-fn a_run_whose_seed_has_branches_is_replayed_with_them() {
-    let folder = tempfile::tempdir().unwrap();
-    test(folder.path(), "-w echo --node-count 1").exits(0);
-    let words = ["run", "wrack-out/maelstrom/echo.toml", "--seed", "0@1.5s:903", "--out", "again"];
-    run_in(folder.path(), &words).exits(0);
-    let result = folder.path().join("again/maelstrom/echo/reference/0@1.5s-903");
-    assert!(result.join("members/n0.log").exists());
-    let text = fs::read_to_string(result.join("result.json")).unwrap();
-    assert!(text.contains("echo.toml --seed 0@1.5s:903\""), "{text}");
 }
 
 /// The processes whose command lines contain this word.
@@ -349,27 +203,6 @@ fn no_program_survives_the_end_of_wrack() {
     }
 }
 
-/// Otherwise a node that serves again after 7 seconds would be blamed for not doing so within 10.
-#[test]
-fn in_real_time_clients_ask_for_as_long_as_nodes_may_recover() {
-    let folder = tempfile::tempdir().unwrap();
-    // This node ends the run at once.
-    test(folder.path(), "-w echo --nodes n1 --time real -- knows-n0");
-    let scenario = fs::read_to_string(folder.path().join("wrack-out/maelstrom/echo.toml")).unwrap();
-    assert!(scenario.contains("quiet = \"10s\""), "{scenario}");
-}
-
-/// Maelstrom's `--node-count` counts from `n0`.
-#[test]
-fn tier_ci_nodes_that_rely_on_n0_get_it() {
-    check("-w echo --node-count 2 -- knows-n0", 0, VALID);
-    check("-w echo -- knows-n0", 0, VALID);
-    check("-w echo --nodes n0,n1 -- knows-n0", 0, VALID);
-    check("-w echo --nodes n1 -- knows-n0", 2, "n1 writes to n0, but the first node is n1");
-    check("-w echo --nodes n1 --time real -- knows-n0", 2, "n1 writes to n0");
-    check("-w echo --nodes n1,n3", 64, "names that count from n0 or n1");
-}
-
 #[test]
 fn tier_ci_a_test_is_repeated_with_the_next_seed_until_it_fails() {
     let check = |defect: &str, code: i32, expected: &[&str]| {
@@ -381,16 +214,6 @@ fn tier_ci_a_test_is_repeated_with_the_next_seed_until_it_fails() {
     };
     check("", 0, &["4", "5"]);
     check("prints", 1, &["4"]);
-}
-
-#[test]
-fn unknown_flags_are_errors() {
-    check(
-        "-w echo \u{2013}-nemesis partition",
-        64,
-        "error: unexpected argument '\u{2013}-nemesis'",
-    );
-    check("-w echo --nemesis partitoin", 64, "error: invalid value 'partitoin'");
 }
 
 /// The fenced blocks of the page, each with its language.
@@ -447,28 +270,4 @@ fn tier_all_each_step_of_the_page_works() {
         }
     }
     assert_eq!((programs.next(), commands), (None, 7));
-}
-
-/// A file of their own describes the programs, which replace the design of a scenario. The result contains all that is
-/// needed to repeat the run.
-#[test]
-fn programs_replace_a_design_and_their_runs_are_repeated() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = root().join("harness/wrack/tests/maelstrom/node.py");
-    fs::copy(node, folder.path().join("node.py")).unwrap();
-    let system =
-        "[system]\nprotocol = \"maelstrom\"\ncommand = \"python3 {here}/node.py\"\nnodes = 3\n";
-    fs::write(folder.path().join("nodes.toml"), system).unwrap();
-    let scenario = "title = \"t\"\nstory = \"s\"\nhypothesis = \"h\"\n[design]\nname = \"crdt\"\n\
-                    [workload]\nname = \"append-set\"\n[phases]\nfaults = \"5s\"\nquiet = \"1s\"\n";
-    fs::write(folder.path().join("adds.toml"), scenario).unwrap();
-    let run = |place: &Path, words: &[&str]| {
-        let ran = run_in(place, words);
-        ran.exits(0);
-        ran
-    };
-    run(folder.path(), &["run", "./adds.toml", "--system", "nodes.toml"]);
-    let result = folder.path().join("wrack-out/adds/reference/0");
-    let again = run(&root(), &["replay", result.to_str().unwrap()]);
-    assert!(again.out.starts_with("adds, seed 0: valid\n\n"), "{}", again.out);
 }

@@ -10,6 +10,8 @@ use tempfile::TempDir;
 
 use crate::program::{Ran, root, run_in, wrack};
 
+wrack_cases::tests!("maelstrom_alike.cases");
+
 /// A run of `tests/maelstrom/alike.py`.
 struct Run {
     folder: TempDir,
@@ -80,26 +82,11 @@ fn tier_ci_nodes_have_the_names_that_maelstrom_gives_them() {
 }
 
 #[test]
-fn nodes_send_each_other_any_body_from_the_start() {
-    let habits = "needs-id pings-at-init pings-at-topology chats";
-    let run = run("broadcast", "--node-count 2", habits).passes();
-    run.ends(0, "sends a client a message that is no reply: {");
-}
-
-#[test]
 fn a_node_that_takes_0_for_nothing_is_found() {
     run("broadcast", "--node-count 1", "drops-zero")
         .ends(1, "INVALID  no-lost-writes")
         .again(as_before)
         .passes();
-}
-
-#[test]
-fn messages_overtake_each_other_if_their_latencies_differ() {
-    let flags = "--node-count 2 --latency 300";
-    run("broadcast", flags, "trusts-the-order").passes();
-    let uniform = format!("{flags} --latency-dist uniform");
-    run("broadcast", &uniform, "trusts-the-order").ends(1, "INVALID  no-lost-writes");
 }
 
 #[test]
@@ -140,13 +127,6 @@ fn services_are_as_far_away_as_nodes() {
         .ends(1, "INVALID  counter-bounds")
         .again(as_before)
         .passes();
-}
-
-#[test]
-fn tier_ci_only_a_write_brings_a_reader_of_seq_kv_up_to_date() {
-    let flags = "--node-count 3 --rate 10 --test-count";
-    run("g-counter", &format!("{flags} 2"), "seq-kv writes-first").passes();
-    run("g-counter", &format!("{flags} 10"), "seq-kv").ends(1, "counter-bounds");
 }
 
 #[test]
@@ -205,25 +185,4 @@ fn each_flag_has_an_effect_or_is_named() {
     let short = run("broadcast", "--node-count 2 --nemesis partition", "")
         .ends(1, "INVALID  no-lost-writes");
     short.ends(1, "faults last for its second half");
-}
-
-/// A cas of an absent key fails.
-#[test]
-fn availability_is_judged_in_a_short_run() {
-    run("lin-kv", "--node-count 1 --rate 10 --availability total", "")
-        .ends(1, "MISSED: availability was ");
-}
-
-#[test]
-fn arguments_of_the_program_need_no_dashes() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = root().join("harness/wrack/tests/maelstrom/alike.py");
-    let mut command = wrack();
-    command
-        .current_dir(folder.path())
-        .args(["maelstrom", "test", "--verbose", "--bin", "python3"])
-        .arg(node);
-    command.args(["-w", "unique-ids", "unique-ids", "--node-count", "1", "--time-limit", "1"]);
-    let ran = Ran::of(&mut command);
-    assert!(ran.code == 0 && ran.err.starts_with("arguments of the program: "), "{}", ran.err);
 }

@@ -2,6 +2,8 @@
 
 use crate::program::{BLIND, TWO_SERVICES, run_in, short_scenario, write};
 
+wrack_cases::tests!("output.cases");
+
 #[track_caller]
 fn assert_order(text: &str, parts: &[&str]) {
     let found = parts.iter().try_fold(text, |rest, part| Some(rest.split_once(part)?.1));
@@ -33,17 +35,6 @@ fn a_sweep_ends_with_its_findings_and_names_the_result_to_shrink() {
 }
 
 #[test]
-fn a_sweep_names_what_it_missed_and_lists_the_rest_on_request() {
-    let folder = tempfile::tempdir().unwrap();
-    short_scenario(folder.path(), "a", &[]);
-    let words = ["sweep", "a.toml", "--seeds", "0..1", "--resume", "-v"];
-    let brief = run_in(&folder, &words[..4]).out;
-    let reached_in = "reached in ";
-    assert!(brief.contains("never reached: ") && !brief.contains(reached_in), "{brief}");
-    run_in(&folder, &words).prints(&format!("{reached_in}0 seeds: "));
-}
-
-#[test]
 fn a_sweep_that_misses_an_objective_ends_with_the_command_of_that_run() {
     let folder = tempfile::tempdir().unwrap();
     let objective = "[[slo]]\nmetric = 'latency'\nat_most = '1us'\n[[fault]]";
@@ -59,22 +50,4 @@ fn a_sweep_that_misses_an_objective_ends_with_the_command_of_that_run() {
             "wrack run a.toml",
         ],
     );
-}
-
-#[test]
-fn an_objective_shows_its_quantile() {
-    let folder = tempfile::tempdir().unwrap();
-    let objective = "slo.0={ metric = 'event-lag', quantile = 'p50', at_most = '1h' }";
-    run_in(&folder, &["run", "outbox/relay-down", "--set", objective]).prints(" events) at p50\n");
-}
-
-#[test]
-fn a_system_file_is_no_scenario() {
-    let folder = tempfile::tempdir().unwrap();
-    run_in(&folder, &["new", "shop", "--service"]).exits(0);
-    for command in ["keep", "run", "sweep", "gate"] {
-        run_in(&folder, &[command, "shop.toml"])
-            .exits(65)
-            .eprints("wrack sweep --system shop.toml");
-    }
 }

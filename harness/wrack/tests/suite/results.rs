@@ -6,6 +6,8 @@ use std::process::Stdio;
 
 use crate::program::{TWO_SERVICES, inside, run, short_results, short_scenario, wrack, write};
 
+wrack_cases::tests!("results.cases");
+
 /// Every file below a folder, by its path.
 fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
     let mut found = BTreeMap::new();
@@ -98,17 +100,6 @@ fn a_report_is_rewritten_from_its_result() {
 }
 
 #[test]
-fn a_report_can_be_compared_with_another_result() {
-    let folder = tempfile::tempdir().unwrap();
-    let results = short_results(folder.path(), "short", &[], &["--seeds", "0..2", "--keep", "all"]);
-    let [first, second] = ["0", "1"].map(|seed| results.join(seed).to_str().unwrap().to_owned());
-    run(&["report", &second, "--compare", &first]).exits(0);
-    let page = std::fs::read_to_string(results.join("1/report.html")).unwrap();
-    assert!(page.contains("<th scope=\"row\">Seed</th><td>0</td><td>1</td>"));
-    run(&["report", &second, "--compare", "nowhere"]).exits(74);
-}
-
-#[test]
 fn a_damaged_result_is_a_located_error() {
     let folder = tempfile::tempdir().unwrap();
     let result = short_results(folder.path(), "short", &[], &[]).join("0");
@@ -116,20 +107,6 @@ fn a_damaged_result_is_a_located_error() {
     let bytes = std::fs::read(&history).unwrap();
     std::fs::write(&history, &bytes[..bytes.len() / 2]).unwrap();
     run(&["report", result.to_str().unwrap()]).exits(65).eprints("history.jsonl: line ");
-}
-
-/// With this many seeds, the commands would not end if they ran anything.
-#[test]
-fn a_folder_that_cannot_be_written_is_reported_before_the_first_run() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = short_scenario(folder.path(), "short", &[]);
-    let out = path.join("below-a-file");
-    for command in ["run", "gate", "sweep"] {
-        let words = [command, path.to_str().unwrap(), "--seeds", "0..1000000000"];
-        run(&[&words[..], &["--out", out.to_str().unwrap()]].concat())
-            .exits(74)
-            .eprints("short.toml/below-a-file");
-    }
 }
 
 /// Kills runs at many moments. Every file that has its final name must be complete.

@@ -5,7 +5,9 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
-use crate::program::{Ran, read_json, root, run, short_results, short_scenario, wrack};
+use crate::program::{Ran, read_json, run, short_results, short_scenario, wrack};
+
+wrack_cases::tests!("shrink.cases");
 
 pub(crate) const ANOTHER_RUN: &str = "not the run of the result";
 
@@ -234,21 +236,6 @@ fn the_story_of_a_delayed_duplicate_contains_its_arrival() {
 }
 
 #[test]
-fn a_replay_of_a_split_brain_shows_both_owners() {
-    let path = "scenarios/single-writer/standby-promoted-too-soon.toml";
-    let ran = run(&["replay", path, "--variant", "dual_owner"]);
-    for line in [
-        "owner-1 considers itself owner in epoch 1",
-        "store accepts a write to store by owner-1 in epoch 1",
-        "loss begins",
-        "owner-2 considers itself owner in epoch 1",
-        "store accepts a write to store by owner-2 in epoch 1",
-    ] {
-        ran.prints(line);
-    }
-}
-
-#[test]
 fn tier_ci_a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "raft/leader-isolated", "stale_local_read", 0);
@@ -273,64 +260,4 @@ fn tier_ci_a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
     assert!(last < "1.001 s", "{last}");
     let trace = run(&[&words[..], &["--trace", "--until", "200ms"]].concat()).out;
     assert!(trace.contains("send: n1 ⇒ "), "{trace}");
-}
-
-#[test]
-fn a_diff_shows_the_first_difference_of_two_runs() {
-    let folder = tempfile::tempdir().unwrap();
-    let results = short_results(folder.path(), "short", &[], &["--seeds", "0..2", "--keep", "all"]);
-    let (one, other) = (results.join("0"), results.join("1"));
-    let (one, other) = (one.to_str().unwrap(), other.to_str().unwrap());
-    let same = run(&["diff", one, one]);
-    assert_eq!((same.code, same.out.as_str()), (0, "the same run\n"));
-    let ran = run(&["diff", one, other]);
-    ran.exits(1);
-    for line in
-        ["seed: 0 | 1", "operation 0 of client 1: ", "is the first that differs", "  other: "]
-    {
-        ran.prints(line);
-    }
-}
-
-#[test]
-fn invalid_options_and_files_are_located_errors() {
-    let folder = tempfile::tempdir().unwrap();
-    let expect = |words: &[&str], code: i32, contains: &str| {
-        run(words).exits(code).eprints(contains);
-    };
-    expect(&["shrink", "nowhere"], 74, "nowhere/result.json");
-    expect(&["shrink", "nowhere", "--max-runs", "0"], 64, "0 is not in 1..");
-    expect(&["replay", "scenarios/nowhere.toml"], 74, "scenarios/nowhere.toml");
-    expect(&["replay", "scenarios/raft/leader-isolated.toml", "--until", "7"], 64, "needs a unit");
-    let unknown = ["replay", "scenarios/raft/leader-isolated.toml", "--variant", "nobody"];
-    expect(&unknown, 64, "it has reference, stale_local_read");
-    expect(&["keep", "nowhere", "--name", "../out"], 64, "letters, digits and hyphens");
-    let result = folder.path().join("result.json");
-    std::fs::write(&result, "{\"format\": 1,\n  \"seed\": \"x\"}").unwrap();
-    let place = "result.json:2:";
-    expect(&["shrink", folder.path().to_str().unwrap()], 65, place);
-    expect(&["replay", result.to_str().unwrap()], 65, place);
-    expect(&["diff", folder.path().to_str().unwrap(), "nowhere"], 65, place);
-    let words = ["replay", folder.path().to_str().unwrap(), "--seed", "3"];
-    expect(&words, 64, "are for scenario files");
-    let scenario = std::fs::read_to_string(root().join("scenarios/raft/leader-isolated.toml"));
-    let bad = scenario.unwrap().replace("[design]", "[[operation]]\nat = \"1s\"\n[design]");
-    let path = folder.path().join("bad.toml");
-    std::fs::write(&path, bad).unwrap();
-    expect(&["replay", path.to_str().unwrap()], 65, "missing key `client` in `operation`");
-    expect(
-        &["run", path.to_str().unwrap()],
-        65,
-        "`rate` cannot be combined with explicit operations",
-    );
-}
-
-#[test]
-fn a_stored_result_stays_only_while_its_seed_gives_that_run() {
-    let folder = tempfile::tempdir().unwrap();
-    let result = short_results(folder.path(), "short", &[], &["--seed", "1"]).join("1");
-    short_results(folder.path(), "short", &[], &["--seeds", "0..2"]);
-    assert!(result.exists());
-    short_results(folder.path(), "short", &[("100/s", "90/s")], &["--seeds", "0..2"]);
-    assert!(!result.exists());
 }

@@ -7,6 +7,8 @@ use wrack_history::gameday::Standing;
 
 use crate::program::{BLIND, Ran, TWO_SERVICES, ran, run, wrack};
 
+wrack_cases::tests!("sweep.cases");
+
 /// Writes the scenario, and returns its path.
 fn scenario(folder: &Path) -> String {
     let path = folder.join("short.toml");
@@ -136,20 +138,6 @@ fn a_sweep_fails_if_its_folder_is_deleted() {
 }
 
 #[test]
-fn a_sweep_says_why_runs_are_unknown() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("strict.toml");
-    std::fs::write(&path, format!("{TWO_SERVICES}[minimum]\nok_operations = 1000000\n")).unwrap();
-    let out = folder.path().join("out");
-    let words =
-        ["sweep", path.to_str().unwrap(), "--seeds", "0..3", "--out", out.to_str().unwrap()];
-    let ran = run(&words);
-    assert_eq!(ran.code, 2, "{}{}", ran.out, ran.err);
-    let why = "  3 seeds had no verdict; seed 0: only ";
-    assert!(ran.out.contains(why), "{}", ran.out);
-}
-
-#[test]
 fn tier_ci_a_killed_sweep_can_be_resumed() {
     let folder = tempfile::tempdir().unwrap();
     let (whole, killed) = (folder.path().join("whole"), folder.path().join("killed"));
@@ -229,32 +217,4 @@ fn tier_ci_a_sweep_that_stops_early_finds_the_same_and_stores_complete_runs() {
     // A sweep cannot be resumed with other options.
     let out = early.to_str().unwrap();
     assert_eq!(run(&[&words[..], &[out, "--resume"]].concat()).code, 64);
-}
-
-#[test]
-fn a_flag_that_another_one_disables_is_named() {
-    let folder = tempfile::tempdir().unwrap();
-    let out = folder.path().to_str().unwrap();
-    let ran = run(&[
-        "sweep",
-        "search/sessions",
-        "--guided",
-        "--stop-early",
-        "--seeds",
-        "0..1",
-        "--out",
-        out,
-    ]);
-    assert!(ran.err.contains("--stop-early has no effect with --guided"), "{}", ran.err);
-}
-
-#[test]
-fn the_gate_passes_shards_only_if_none_is_missing() {
-    let folder = tempfile::tempdir().unwrap();
-    let [one, other, out] =
-        ["1", "2", "gate"].map(|name| folder.path().join(name).display().to_string());
-    sweep(one.as_ref(), "0..4", &["--shard", "1/2"]).exits(0);
-    sweep(other.as_ref(), "0..4", &["--shard", "2/2"]).exits(0);
-    assert!(run(&["gate", &one, "--out", &out]).exits(2).out.contains("2 of 4 seeds did not run"));
-    assert!(run(&["gate", &one, &other, "--out", &out]).exits(0).out.contains("8 runs"));
 }

@@ -8,6 +8,8 @@ use super::check_law;
 use super::operated::Choices;
 use crate::program::{Ran, run_in, write};
 
+wrack_cases::tests!("account.cases");
+
 const SHOP: &str = "
     workload = { rate = '60/s', keys = 5, mix = { look = 3, buy = 1 } }
     phases = { faults = '4s', quiet = '3s' }
@@ -102,28 +104,6 @@ fn every_command_exits_as_its_account_says() {
     });
 }
 
-#[test]
-fn a_file_can_accept_a_fault_that_tests_nothing() {
-    let folder = tempfile::tempdir().unwrap();
-    let idle = "[[fault]]\nkind = 'crash'\ntarget = 'bank'\nat = '1s'\nfor = '1s'\nmin_effect = 0";
-    write(&folder, "shop.toml", format!("{SHOP}{idle}"));
-    wrack(folder.path(), "run shop.toml").exits(0).prints("1 not tested: fault crash (min_effect");
-}
-
-#[test]
-fn the_default_fault_phase_covers_a_long_fault() {
-    let folder = tempfile::tempdir().unwrap();
-    let text = "title = 't'\nstory = 's'\nhypothesis = 'h'
-        design.name = 'outbox'
-        workload = { name = 'append-set', rate = '3/s' }
-        fault = [{ kind = 'bus-outage', at = '5s', for = '90s' }]
-        slo = [{ metric = 'event-lag', at_most = '70s' }]";
-    write(&folder, "broker.toml", text);
-    wrack(folder.path(), "run broker.toml --keep none").exits(1).prints("MISSED: event-lag");
-    let cut = wrack(folder.path(), "run broker.toml --keep none --set phases.faults=50s");
-    cut.exits(2).prints("phases.faults");
-}
-
 /// The loss hits one in `share` of about a hundred messages.
 #[test]
 fn a_fault_that_misses_in_some_seeds_is_tested_unless_it_misses_in_most() {
@@ -139,98 +119,6 @@ fn a_fault_that_misses_in_some_seeds_is_tested_unless_it_misses_in_most() {
         assert!(runs.iter().any(|run| run["verdict"] == "valid"), "no seed hit");
         wrack(folder.path(), "gate shop.toml --seeds 0..40").exits(code);
     }
-}
-
-#[test]
-fn gate_and_sweep_test_the_slos_and_the_promises_of_an_architecture_without_faults() {
-    let folder = tempfile::tempdir().unwrap();
-    let slow = format!("{SHOP}[[slo]]\nmetric = 'latency'\nquantile = 'p50'\nat_most = '1ms'");
-    let retries = "workload.rate = '30/s'
-        phases = { faults = '10s', quiet = '10s' }
-        service.api.calls = [{ call = 'bank', timeout = '100ms', attempts = 3 }]
-        service.api.promises.no-duplicate-effects = true
-        external.bank = { time = '20ms', effects = true }";
-    write(&folder, "slow.toml", slow);
-    write(&folder, "retries.toml", retries);
-    for command in ["gate", "sweep"] {
-        let slow =
-            wrack(folder.path(), &format!("{command} slow.toml --seeds 0..2 --out {command}-1"));
-        slow.exits(1).prints("FAIL slow: ");
-        let line = format!("{command} retries.toml --seeds 0..12 --out {command}-2");
-        wrack(folder.path(), &line).exits(1).prints("FAIL retries/random-faults: ");
-    }
-}
-
-#[test]
-fn tier_ci_the_gate_fails_a_store_over_however_long_it_waits() {
-    for (failover_after, replication, code) in
-        [("2s", "async", 1), ("1m", "async", 1), ("1m", "sync", 0)]
-    {
-        let folder = tempfile::tempdir().unwrap();
-        let text = format!(
-            "workload.rate = '20/s'
-            service.api = {{ calls = [{{ write = 'db', timeout = '1s' }}], promises.no-lost-writes = true }}
-            [store.db]
-            replicas = 2
-            send_lag = '500ms'
-            replication = '{replication}'
-            failover_after = '{failover_after}'"
-        );
-        write(&folder, "shop.toml", text);
-        let gate = wrack(folder.path(), "gate shop.toml --seeds 0..2");
-        gate.exits(code).prints(if code == 0 { "3 passed" } else { "FAIL shop/failover-of-db" });
-    }
-}
-
-#[test]
-fn a_clock_that_an_architecture_ignores_is_not_tested() {
-    let folder = tempfile::tempdir().unwrap();
-    for (option, code) in [("", 2), ("min_effect = 0", 0)] {
-        let step =
-            "[[fault]]\nkind = 'clock-step'\ntarget = 'db'\noffset = '20s'\nat = '1s'\nfor = '1s'";
-        write(&folder, "shop.toml", format!("{SHOP}{step}\n{option}"));
-        let ran = wrack(folder.path(), "run shop.toml --keep none");
-        assert_eq!(ran.exits(code).out.contains("never read the wall clock"), code == 2, "{ran}");
-    }
-}
-
-#[test]
-fn a_shared_slo_follows_its_own_fault() {
-    let folder = tempfile::tempdir().unwrap();
-    let slow = |target: &str, delay: &str, at: &str| {
-        format!(
-            "[[fault]]\nkind = 'slow-worker'\ntarget = '{target}'\ndelay = '{delay}'\nat = '{at}'\nfor = '1s'\n"
-        )
-    };
-    let slo =
-        "[[slo]]\nmetric = 'latency'\nquantile = 'p50'\nduring = 'fault.0'\nat_most = '100ms'";
-    write(&folder, "shop.toml", format!("{SHOP}{}{slo}", slow("db", "200ms", "0s")));
-    write(
-        &folder,
-        "more.toml",
-        format!("architecture = 'shop.toml'\n{}", slow("api", "1ms", "2500ms")),
-    );
-    wrack(folder.path(), "run more.toml --keep none --set workload.rate=200/s")
-        .exits(1)
-        .prints("during fault.1");
-}
-
-#[test]
-fn a_staleness_bound_needs_every_writer_and_a_load_that_can_exceed_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let text = "workload = { rate = '60/s', keys = 5, mix = { look = 3, buy = 1 } }
-        phases = { faults = '4s', quiet = '3s' }
-        service.api.endpoint.look.calls = [{ read = 'db', cache = 'redis' }]
-        service.api.endpoint.look.promises.bounded-staleness = '30s'
-        service.api.endpoint.buy.calls = [{ write = 'db' }]
-        service.api.endpoint.refund.calls = [{ write = 'db' }]
-        cache.redis.ttl = '1s'
-        store.db.time = '2ms'";
-    write(&folder, "shop.toml", text);
-    let run = |more: &str| wrack(folder.path(), &format!("run shop.toml --keep none{more}"));
-    run("").exits(2).prints("`refund`");
-    run(" --set workload.mix.refund=0").exits(0);
-    run(" --set workload.mix.refund=0 --set cache.redis.ttl=60s").exits(2).prints("phases.quiet");
 }
 
 /// Lost invalidations leave entries stale for their whole `ttl`, so only the `ttl` may decide whether the bound can pass.
@@ -257,19 +145,4 @@ fn tier_ci_the_end_of_the_load_never_makes_a_staleness_bound_pass() {
             assert!(codes.contains(&ran.code), "{text}\n{ran}");
         }
     }
-}
-
-#[test]
-fn a_promise_about_all_effects_needs_to_know_whether_a_dependency_has_any() {
-    let folder = tempfile::tempdir().unwrap();
-    let text = "workload.rate = '60/s'
-        phases = { faults = '2s', quiet = '2s' }
-        service.api = { calls = ['bank', { write = 'db' }], promises.no-duplicate-effects = true }
-        external.bank.time = '5ms'
-        store.db.time = '2ms'";
-    write(&folder, "shop.toml", text);
-    let run = |more: &str| wrack(folder.path(), &format!("run shop.toml --keep none{more}"));
-    run("").exits(2).prints("`external.bank.effects`");
-    run(" --set external.bank.effects=false").exits(0);
-    run(" --set external.bank.effects=true").exits(0);
 }

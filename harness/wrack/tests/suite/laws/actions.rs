@@ -7,9 +7,9 @@ use serde_json::Value;
 use wrack_history::duration::SECOND;
 use wrack_runner::Catalogue;
 
-use super::{Coverage, check_partial_law};
 use super::generated_architecture::Generated;
 use super::operated::{Choices, Results, WITH_QUEUES, design_and_load};
+use super::{Coverage, check_partial_law};
 
 /// Designs with a leader: the keys that make a node the first one, that node, and a standby.
 const WITH_LEADERS: &[(&str, &str, &str, &str)] = &[
@@ -45,7 +45,9 @@ fn an_action_on_an_architecture_that_is_reported_as_done_has_changed_what_it_nam
 }
 
 fn check_outcome(folder: &Path, text: &str, number: u64) -> Result<Coverage, String> {
-    let Some(results) = Results::of(folder, "case", text, number) else { return Ok(Coverage::Skipped) };
+    let Some(results) = Results::of(folder, "case", text, number) else {
+        return Ok(Coverage::Skipped);
+    };
     let action = results.result["faults"].as_array().unwrap().last().unwrap();
     let outcome = &results.result["typed"]["actions"][0];
     // Earlier releases reported only whether an action had an effect.
@@ -119,9 +121,16 @@ fn a_healthy_architecture_survives_a_failover_or_the_drain_of_a_replica() {
     });
 }
 
-fn check_survival(folder: &Path, text: &str, number: u64, must_change: bool) -> Result<Coverage, String> {
+fn check_survival(
+    folder: &Path,
+    text: &str,
+    number: u64,
+    must_change: bool,
+) -> Result<Coverage, String> {
     let text = format!("{text}{PHASES}[[slo]]\nmetric = 'availability'\nat_least = '0.01%'\n");
-    let Some(results) = Results::of(folder, "case", &text, number) else { return Ok(Coverage::Skipped) };
+    let Some(results) = Results::of(folder, "case", &text, number) else {
+        return Ok(Coverage::Skipped);
+    };
     let action = &results.result["faults"][0];
     if must_change && !has_changed(&results, action) {
         return Err(format!("{} has not changed {}", action["kind"], action["nodes"]));

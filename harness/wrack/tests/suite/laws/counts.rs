@@ -1,8 +1,8 @@
 //! A law about the numbers of requests that Wrack shows.
 
-use super::{Coverage, check_partial_law};
 use super::generated_architecture::Generated;
 use super::operated::{Choices, Results, design_and_load};
+use super::{Coverage, check_partial_law};
 
 /// The number in front of these words; 0 if the text does not have them.
 fn number_before(text: &str, words: &str) -> u64 {

@@ -75,7 +75,12 @@ fn the_gate_fails_or_names_a_metric_of_an_architecture_that_is_twice_as_bad() {
     });
 }
 
-fn check_doubled(folder: &Path, before: &str, after: &str, number: u64) -> Result<Coverage, String> {
+fn check_doubled(
+    folder: &Path,
+    before: &str,
+    after: &str,
+    number: u64,
+) -> Result<Coverage, String> {
     let live = "case.toml --seeds 0..4";
     let [first, second] = if number % 4 < 2 { [live, "after"] } else { ["before", live] };
     let metrics_before = sweep(folder, before, "before");

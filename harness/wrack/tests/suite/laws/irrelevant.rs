@@ -5,9 +5,9 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::{Coverage, check_law, check_partial_law};
 use super::generated_architecture::Generated;
 use super::operated::{Choices, design_and_load};
+use super::{Coverage, check_law, check_partial_law};
 use crate::program::{inside, run, write};
 
 const SEEDS: usize = 12;

@@ -7,8 +7,8 @@ use serde_json::Value;
 use wrack_history::codec;
 use wrack_history::duration::SECOND;
 
-use super::{Coverage, check_law, check_partial_law};
 use super::mixed::{LOAD_SECONDS, Mixed, Wanted};
+use super::{Coverage, check_law, check_partial_law};
 use crate::program::{inside, read_json, run, write};
 
 const SEEDS: &str = "0..4";
@@ -255,7 +255,9 @@ fn a_load_without_writes_is_not_unknown() {
     const WANTED: Wanted =
         Wanted { rates: &[40], faults: &[("latency", "delay = '5ms'")], fault_lengths: &["2s"] };
     check_partial_law(0..16, |number, folder| {
-        let Some(case) = Mixed::generate(number, WANTED).with_only_reads() else { return Ok(Coverage::Skipped) };
+        let Some(case) = Mixed::generate(number, WANTED).with_only_reads() else {
+            return Ok(Coverage::Skipped);
+        };
         let result = &runs(folder, "case", &case.text(6), &["--keep", "none"])?[0];
         if result["verdict"] == "unknown" {
             return Err(format!("{}: {}", case.design(), result["doubts"]));

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use super::{Coverage, check_partial_law};
 use super::generated_architecture::Generated;
 use super::operated::{Choices, Results, WITH_QUEUES, design_and_load};
+use super::{Coverage, check_partial_law};
 
 /// The law estimates the mean wait from this many quantiles.
 const QUANTILES: usize = 10;
@@ -16,7 +16,9 @@ const QUANTILES: usize = 10;
 /// node's workers.
 #[test]
 fn queued_events_are_processed_dead_or_waiting_and_satisfy_littles_law() {
-    check_partial_law(0..18, |number, folder| check_queues(folder, &scenario(number), &[""], number));
+    check_partial_law(0..18, |number, folder| {
+        check_queues(folder, &scenario(number), &[""], number)
+    });
 }
 
 /// The charts of an architecture show the sum of all its queues, and its SLOs select one queue each.
@@ -32,9 +34,16 @@ fn the_queues_of_an_architecture_satisfy_littles_law() {
 }
 
 /// `queues` has the keys by which an SLO selects each queue.
-fn check_queues(folder: &Path, text: &str, queues: &[&str], number: u64) -> Result<Coverage, String> {
+fn check_queues(
+    folder: &Path,
+    text: &str,
+    queues: &[&str],
+    number: u64,
+) -> Result<Coverage, String> {
     let text = text.to_owned() + &String::from_iter(queues.iter().map(|keys| quantile_slos(keys)));
-    let Some(results) = Results::of(folder, "case", &text, number) else { return Ok(Coverage::Skipped) };
+    let Some(results) = Results::of(folder, "case", &text, number) else {
+        return Ok(Coverage::Skipped);
+    };
     let design = &results.result["design"];
     let gauges = |name| results.series(name).map(|(_, points)| points);
     let backlog = gauges("gauge.backlog").next().unwrap_or_default();

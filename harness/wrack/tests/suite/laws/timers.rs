@@ -9,9 +9,9 @@ use wrack_history::{Catalogue as Names, Settings};
 use wrack_runner::Catalogue;
 use wrack_scenario::Scenario;
 
-use super::{Coverage, check_partial_law};
 use super::generated_architecture::Generated;
 use super::operated::{Choices, Results, WITH_QUEUES, design_and_load};
+use super::{Coverage, check_partial_law};
 use crate::program::{inside, run};
 
 /// Every parameter and every bound of a guarantee whose value is neither stated nor the usual default is named in the
@@ -81,12 +81,15 @@ fn slow_links_and_crash(choices: &mut Choices, nodes: &[String]) -> String {
 
 fn check_timers(folder: &Path, text: &str, number: u64) -> Result<Coverage, String> {
     let names = Catalogue::builtin().names();
-    let Some(results) = Results::of(folder, "case", text, number) else { return Ok(Coverage::Skipped) };
+    let Some(results) = Results::of(folder, "case", text, number) else {
+        return Ok(Coverage::Skipped);
+    };
     let path = inside(folder, "laws/case.toml");
     let used =
         wrack_scenario::read(&path, &std::fs::read_to_string(&path).unwrap(), &names).unwrap();
     let out = inside(folder, "sweep");
-    let swept = LazyCell::new(|| run(&["sweep", &path, "--seeds", "0..1", "--jobs", "1", "--out", &out]));
+    let swept =
+        LazyCell::new(|| run(&["sweep", &path, "--seeds", "0..1", "--jobs", "1", "--out", &out]));
     let printed = results.ran.out.split_whitespace().collect::<Vec<_>>().join(" ");
     let report = results.report.replace("<code>", "`").replace("</code>", "`");
     let is_shown = |name: &str| printed.contains(name) && report.contains(name);

@@ -12,6 +12,8 @@ use crate::program::{
     BLIND, Ran, TWO_SERVICES, files_below, generated_history, run_in, wrack, write,
 };
 
+wrack_cases::tests!("outputs.cases");
+
 const EXPORT: &str = "export grafana wrack-out/two/reference/0";
 const RESULT: &str = "wrack-out/two/reference/0";
 /// A command with this many seeds only ends if it is refused.
@@ -71,51 +73,6 @@ fn tier_ci_a_flag_replaces_its_own_output_and_nothing_else() {
             assert!(fs::read(folder.path().join(file)).unwrap() == before, "{command} {file}");
         }
     }
-}
-
-#[test]
-fn an_openslo_export_replaces_an_export_but_not_a_users_objectives() {
-    let folder = project();
-    let objective = "[[slo]]\nmetric = 'availability'\nat_least = '50%'\n";
-    write(&folder, "two.toml", format!("{TWO_SERVICES}{objective}"));
-    write(
-        &folder,
-        "own.yaml",
-        "---\napiVersion: openslo/v1\nmetadata:\n  annotations:\n    wrack-metric: availability\n",
-    );
-    go(&folder, "run two.toml");
-    for (file, code) in [("new.yaml", 0), ("new.yaml", 0), ("own.yaml", 74)] {
-        go(&folder, &format!("export openslo {RESULT} --out {file}")).exits(code);
-    }
-}
-
-#[test]
-fn a_users_file_in_the_output_folder_stops_the_command_before_its_first_run() {
-    let files = [
-        ("run", "summary.json", r#"{"runs": []}"#),
-        ("gate", "summary.md", "## Notes"),
-        ("gate", "junit.xml", r#"<testsuites name="pytest"/>"#),
-        (
-            "gate",
-            "gl-code-quality.json",
-            r#"[{"description": "a: b", "fingerprint": "7815", "severity": "minor"}]"#,
-        ),
-        ("sweep", "report.html", r#"<!DOCTYPE html><html lang="en"><head>"#),
-        ("sweep", "runs.jsonl", "{}"),
-        ("sweep", "coverage.lcov", "TN:\nSF:main.c\n"),
-    ];
-    for (command, name, text) in files {
-        let folder = project();
-        write(&folder, name, text);
-        go(&folder, &format!("{command} two.toml {ENDLESS} --out .")).exits(74).eprints(name);
-        assert_eq!(read(&folder, name), text);
-    }
-}
-
-#[test]
-fn an_unwritable_baseline_is_found_before_the_first_run() {
-    let words = format!("gate two.toml {ENDLESS} --write-baseline two.toml/baseline.json");
-    go(&project(), &words).exits(74).eprints("two.toml/baseline.json");
 }
 
 #[test]
@@ -279,50 +236,4 @@ fn a_gate_that_cannot_start_deletes_nothing() {
             "{ran}"
         );
     }
-}
-
-#[test]
-fn a_gate_skips_the_configuration_that_a_scenario_reads_and_quotes_no_other_file() {
-    const PRIVATE: &str = "only-for-the-pager";
-    let folder = tempfile::tempdir().unwrap();
-    let scenario = "workload.rate = '30/s'\nphases = { faults = '3s', quiet = '2s' }\n\
-                    [service.api]\nworkers = { file = 'etc/app.toml', key = 'service.workers' }\n";
-    write(&folder, "tests/api.toml", scenario);
-    let configuration = format!("title = 'shop'\npager = '{PRIVATE}'\n[service]\nworkers = 4\n");
-    write(&folder, "tests/etc/app.toml", &configuration);
-    go(&folder, "gate tests --seeds 0..1").exits(0).eprints("app.toml is an input of");
-    for other in [configuration, format!("pager: {PRIVATE}\n")] {
-        write(&folder, "tests/other.toml", other);
-        let ran = go(&folder, "gate tests --seeds 0..1");
-        assert!(!ran.exits(65).eprints("other.toml is not a scenario").err.contains(PRIVATE));
-    }
-}
-
-#[test]
-fn a_regression_that_changes_a_part_still_follows_its_architecture() {
-    const SHOP: &str = r#"workload = { rate = "20/s", keys = 10 }
-phases = { faults = "4s", quiet = "4s" }
-client = { attempts = 3, timeout = "500ms" }
-[service.api]
-calls = [{ call = "bank", timeout = "3s" }, { write = "db", idempotency_key = true }]
-promises.no-duplicate-effects = true
-[store.db]
-[external.bank]
-effects = true
-"#;
-    const SLOW: &str = r#"architecture = "shop.toml"
-fault = [{ kind = "slow-worker", target = "bank", delay = "1s", at = "1s", for = "1s" }]
-store.db.time = { file = "db.yaml", key = "latency" }
-"#;
-    let folder = tempfile::tempdir().unwrap();
-    for (name, text) in [("shop.toml", SHOP), ("slow.toml", SLOW), ("db.yaml", "latency: 4ms")] {
-        write(&folder, name, text);
-    }
-    go(&folder, "run slow.toml --set external.bank.time=7ms").exits(1);
-    go(&folder, "keep wrack-out/slow/reference/0 --max-runs 2 --jobs 1")
-        .exits(0)
-        .prints("changes of external.bank.time, store.db");
-    go(&folder, "gate scenarios/regressions --jobs 1").exits(1);
-    write(&folder, "shop.toml", SHOP.replace("\"3s\" }", "\"3s\", idempotency_key = true }"));
-    go(&folder, "gate scenarios/regressions --jobs 1").exits(0);
 }

@@ -12,6 +12,8 @@ use crate::program::{Ran, TWO_SERVICES, read_json, root, run_in, wrack, write, w
 use crate::stored::OUT_OF_DATE;
 use crate::systems::needs::{Need, lacks};
 
+wrack_cases::tests!("provenance.cases");
+
 const REPLACING: &str = "replacing";
 
 const SHORT: &str = "[phases]\nfaults = '1s'\nquiet = '1s'\n[minimum]\noverlapping_pairs = 0\nok_operations = 10\nreads = 0\n";
@@ -26,16 +28,6 @@ environment.WORD = { secret = "CANARY1" }
 url = "http://{address}:8080"
 read = { request = "GET /{key}" }
 write = { request = "PUT /{key}/{value}" }
-"#;
-
-const ECHO: &str = r#"import json, os, sys
-from lib.answers import answer
-assert os.environ["WORD"].startswith("CANARY")
-for line in sys.stdin:
-    message = json.loads(line)
-    body = message["body"]
-    body.update(type=body["type"] + "_ok", in_reply_to=body["msg_id"], echo=answer(body.get("echo")))
-    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
 
 struct Project(TempDir);
@@ -55,16 +47,6 @@ impl Project {
         let main = "import sys\nprint(file=open(sys.argv.pop(), 'a'), flush=True)\nimport store\n";
         let project = Self::with(&[("kv.toml", STORE), ("main.py", main), ("store.py", &store)]);
         let workload = "[workload]\nname = 'register'\nclients = 2\nkeys = 2\nrate = '30/s'\n";
-        write_scenario(&project.0, "calm.toml", &format!("{workload}{SHORT}"));
-        project
-    }
-
-    fn of_maelstrom_program() -> Self {
-        let system = "[system]\nprotocol = 'maelstrom'\nnodes = 1\ncommand = 'python3 -BS {here}/echo.py'\n\
-                      environment.WORD = { secret = 'CANARY1' }\nrequests = 'echo'\n";
-        let answers = ("lib/answers.py", "def answer(text): return text\n");
-        let project = Self::with(&[("echo.toml", system), ("echo.py", ECHO), answers]);
-        let workload = "[workload]\nname = 'echo'\nrate = '30/s'\n";
         write_scenario(&project.0, "calm.toml", &format!("{workload}{SHORT}"));
         project
     }
@@ -133,17 +115,6 @@ fn a_change_of_an_imported_module_outdates_a_sweep() {
 }
 
 #[test]
-fn a_bug_in_a_module_of_a_maelstrom_program_is_found_by_the_next_build() {
-    let project = Project::of_maelstrom_program();
-    let sweep = "sweep calm.toml --system echo.toml --seeds 0..1 --jobs 1 --resume --replace";
-    project.run(sweep).exits(0);
-    assert!(!project.run(sweep).exits(0).err.contains(REPLACING));
-    project.edit("lib/answers.py", "return text", "return 'wrong'");
-    project.run("gate wrack-sweep").exits(65).eprints("lib/answers.py changed");
-    project.run(sweep).exits(1).eprints("lib/answers.py changed");
-}
-
-#[test]
 fn the_executable_counts_if_it_contains_the_design() {
     let project = Project::with(&[("short.toml", TWO_SERVICES)]);
     let sweep = "sweep short.toml --seeds 0..2 --jobs 1 --resume --shard";
@@ -209,67 +180,4 @@ fn a_failed_kubernetes_job_fails_the_build_and_nothing_is_merged() {
         assert!(ran.exits(code).out.starts_with("delete job"));
         assert_eq!(ran.out.contains("merge.yaml"), code == 0);
     }
-}
-
-#[test]
-fn reports_for_ci_locate_findings_from_the_root_of_the_repository() {
-    let scenario = format!("{TWO_SERVICES}{MISSED_SLO}");
-    let project = Project::with(&[(".git", ""), ("shop/tests/short.toml", &scenario)]);
-    let folder = project.0.path().join("shop");
-    run_in(&folder, &["gate", "./tests/../tests", "--seeds", "0..1", "--jobs", "1"]).exits(1);
-    for (report, location) in [
-        ("wrack.sarif", "\"uri\": \"shop/tests/short.toml\""),
-        ("annotations.txt", "file=shop/tests/short.toml,"),
-        ("gl-code-quality.json", "\"path\": \"shop/tests/short.toml\""),
-    ] {
-        let text = fs::read_to_string(folder.join("wrack-gate").join(report)).unwrap();
-        assert!(text.contains(location), "{text}");
-    }
-}
-
-#[test]
-fn slos_on_the_same_metric_are_exported_under_different_names() {
-    let slo = |target| format!("[[slo]]\nmetric = 'availability'\nat_least = '{target}'\n");
-    let scenario = format!("{TWO_SERVICES}{}{}", slo("1%"), slo("2%"));
-    let project = Project::with(&[("short.toml", &scenario)]);
-    project.run("run short.toml").exits(0);
-    let export = project.run("export openslo wrack-out/short/reference/0");
-    export.prints("name: short-availability\n").prints("name: short-availability-2\n");
-}
-
-#[test]
-fn a_secret_comes_back_from_its_file_or_nothing_runs() {
-    let project = Project::of_maelstrom_program();
-    let run = "run calm.toml --system echo.toml";
-    let placeholder = format!("{run} --set system.environment.WORD={{secret='secret-1'}}");
-    project.run(&placeholder).exits(65).eprints("`environment.WORD` has `secret-1`");
-    project.run(run).exits(0);
-    project.run("replay wrack-out/calm/reference/0").exits(0);
-    fs::remove_file(project.0.path().join("echo.toml")).unwrap();
-    project.run("replay wrack-out/calm/reference/0").exits(65).eprints("echo.toml is missing");
-}
-
-#[test]
-fn a_replay_does_not_take_the_secret_that_the_command_line_replaced() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let project = Project::of_store();
-    let run = "run calm.toml --system kv.toml --set system.environment.WORD={secret='CANARY2'}";
-    project.run(run).exits(0);
-    let replay = project.run("replay wrack-out/calm/reference/0");
-    replay.exits(65).eprints("--set system.environment.WORD=");
-}
-
-#[test]
-fn determinism_is_verified_for_a_system_beside_a_design() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let project = Project::of_store();
-    project.edit("calm.toml", "title", "system = 'kv.toml'\ntitle");
-    project.edit("kv.toml", "{here}/starts.log", "/dev/null");
-    write(&project.0, "short.toml", TWO_SERVICES);
-    let verified = project.run("verify-determinism calm.toml short.toml --jobs 1");
-    verified.exits(0).prints("same: calm\n").prints("same: short\n");
 }

@@ -6,6 +6,8 @@ use tempfile::TempDir;
 
 use crate::program::{Ran, run_in};
 
+wrack_cases::tests!("real.cases");
+
 const RESULT: &str = "wrack-out/question/reference/0";
 const RAFT: &str =
     "design = { name = 'raft', nodes = 3 }\nworkload = { name = 'register', clients = 6 }\n";
@@ -20,56 +22,6 @@ fn ask(sections: &str, options: &[&str]) -> (TempDir, Ran) {
     fs::write(folder.path().join("question.toml"), format!("{head}{sections}")).unwrap();
     let ran = run_in(&folder, &[&["run", "question.toml", "--jobs", "1"], options].concat());
     (folder, ran)
-}
-
-fn fault(settings: &str) -> String {
-    format!("fault = [{{ at = '1s', {settings} }}]\n")
-}
-
-#[test]
-fn an_isolated_node_keeps_its_own_clients_first_and_never_the_final_reader() {
-    let check = |count: u32, side: &str| {
-        let partition =
-            fault(&format!("kind = 'partition', target = 'n3', clients_with_target = {count}"));
-        let (_, ran) = ask(&format!("{RAFT}{partition}"), &["-v"]);
-        ran.prints(&format!("partition: n3, {side} from the others"));
-    };
-    check(2, "client-3 and client-6");
-    check(7, "client-1, client-2, client-3, client-4, client-5 and client-6");
-}
-
-#[test]
-fn a_partition_between_nodes_names_no_clients() {
-    let partition = fault("kind = 'partition', groups = [['n1'], ['eu']], messages = 'peers'");
-    let (_, ran) = ask(&format!("{RAFT}{REGIONS}{partition}"), &["-v"]);
-    ran.prints("partition: n1 from n3, ");
-}
-
-#[test]
-fn a_bus_outage_calls_only_the_bus_unavailable() {
-    let outbox = "design.name = 'outbox'\nworkload.name = 'append-set'\n";
-    let (_, ran) = ask(&format!("{outbox}{}", fault("kind = 'bus-outage'")), &["-v"]);
-    ran.prints("bus-outage: message bus unavailable, ");
-}
-
-#[test]
-fn a_clock_that_nobody_reads_cannot_do_harm() {
-    let step = fault("kind = 'clock-step', target = 'n2', offset = '1h'");
-    for options in [&[][..], &["--seeds", "0..2"]] {
-        let (_, ran) = ask(&format!("{RAFT}{step}"), options);
-        ran.exits(0).prints("n2 never read the wall clock after startup, nor did any other node");
-    }
-}
-
-#[test]
-fn a_clock_fault_that_misses_every_read_proves_nothing() {
-    let outbox = "design.name = 'outbox'\nworkload.name = 'append-set'\n";
-    let relay = fault("kind = 'clock-step', target = 'relay-1', offset = '1h'");
-    let (_, ran) = ask(&format!("{outbox}{relay}"), &[]);
-    ran.exits(0).prints("relay-1 never read the wall clock after startup, but ");
-    let brief = fault("kind = 'clock-step', target = { some = 'all' }, offset = '1h', for = '1us'");
-    let (_, ran) = ask(&format!("{outbox}{brief}"), &[]);
-    ran.exits(2).prints("read the wall clock only before or after it");
 }
 
 #[test]

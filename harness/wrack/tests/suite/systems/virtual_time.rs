@@ -37,6 +37,8 @@ use super::{block, commands, missing, program, run};
 use crate::program::{Ran, root};
 use crate::readme;
 
+wrack_cases::tests!("virtual_time.cases");
+
 /// One member whose command is the argument, with the requests of the stores in `tools/benchmarks/virtual`.
 fn store(command: &str) -> String {
     let client = "url = \"http://{address}:8080\"\nread = { request = \"GET /{key}\" }\nwrite = { request = \"PUT /{key}/{value}\" }";
@@ -224,20 +226,6 @@ fn a_variable_logs_the_calls_of_a_member_and_changes_nothing() {
 }
 
 #[test]
-fn tier_ci_only_a_power_failure_loses_writes_and_only_those_that_were_not_synced() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let (synced, unsynced) =
-        (store_in_python(), store_in_python().replace("os.fsync(log)", "pass"));
-    let seeds = [&RUN[..], &["--seeds", "0..3"]].concat();
-    let cut = fault("power-failure", "lucky = \"0%\"");
-    check(of_python(&synced, &cut).path(), &seeds, 0, "valid in 3 of 3");
-    check(of_python(&unsynced, &fault("crash", "")).path(), &RUN, 0, "valid");
-    check(of_python(&unsynced, &cut).path(), &RUN, 1, "deterministic: a rerun matched");
-}
-
-#[test]
 fn tier_all_some_seeds_find_a_race_across_one_system_call() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -356,20 +344,6 @@ fn tier_ci_a_sleep_follows_a_drift_and_only_a_wait_for_a_time_of_day_follows_a_s
     assert_eq!([seconds("", "noon"), seconds(&step, "noon")], [None, Some(1.5)]);
     assert!((seconds(&step, "slept").unwrap() - usual).abs() < 0.05);
     assert!((seconds(&drift, "slept").unwrap() - (usual - 0.5)).abs() < 0.05);
-}
-
-#[test]
-fn what_has_no_model_is_named_and_accuses_no_system() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let before = |lines: &str| of_python(&format!("{lines}\n{}", store_in_python()), "");
-    check(
-        before("import ctypes\nctypes.CDLL(None).msgget(0, 0o600)").path(),
-        &RUN,
-        2,
-        "calls msgget",
-    );
 }
 
 #[test]

@@ -4,10 +4,11 @@ use super::{RESULT, RUN, Shop};
 use crate::systems::monitored::LAST_TRACE;
 use crate::systems::needs::{Need, lacks};
 
+wrack_cases::tests!("standbys.cases");
+
 const CLIENT: &str = "[system.client]\nurl = 'http://{address}:8080'\nrefused = [421]\n\
     read = { request = 'GET /{key}', absent = 404 }\nwrite = { request = 'PUT /{key}', body = '{value}' }\n\
     cas = { request = 'PUT /{key}', body = '{value}', headers = { If-Match = '{expected}' }, mismatch = 412 }\n";
-const LEADER: &str = "[system.leader]\nrequest = 'GET http://{address}:8081/'\n";
 
 fn store(nodes: u32, standbys: &str, rest: &str) -> Option<Shop> {
     let system = format!(
@@ -15,41 +16,6 @@ fn store(nodes: u32, standbys: &str, rest: &str) -> Option<Shop> {
          command = 'python3 -S {{here}}/store.py {{address}} {standbys} {{each:{{address}}: }}'\n{CLIENT}{rest}"
     );
     Shop::new("register", &system).inspect(|shop| shop.write("store.py", include_str!("store.py")))
-}
-
-#[test]
-fn clients_and_final_reads_follow_the_leader_however_standbys_turn_them_away() {
-    for (standbys, rest) in [("421", ""), ("307", ""), ("closed", LEADER)] {
-        let Some(shop) = store(3, standbys, rest) else { return };
-        let notes = ["n1, n2 did not serve `read` and `write`", "convergence was not checked"];
-        shop.expect("run ./case.toml -v", 0, &notes);
-        assert!(!shop.read(&format!("{RESULT}/result.json")).contains("\"CONV\""));
-        // This includes each cas of a client that has not seen a value yet.
-        let history = shop.read(&format!("{RESULT}/history.jsonl"));
-        assert!(history.contains("cas") && !history.contains("\"fail\""), "{history}");
-    }
-}
-
-#[test]
-fn a_leader_that_forgets_its_data_is_still_found() {
-    let crash = "[[fault]]\nkind = 'crash'\ntarget = 'n2'\nat = '1s'\nfor = '100ms'";
-    let Some(shop) = store(2, "421", crash) else { return };
-    shop.expect(RUN, 1, &["INVALID"]);
-}
-
-#[test]
-fn the_final_reads_leave_out_a_member_that_the_scenario_keeps_down() {
-    let crash = "[[fault]]\nkind = 'crash'\ntarget = 'n1'\nat = '500ms'";
-    let Some(shop) = store(3, "421", crash) else { return };
-    shop.edit("quiet = '500ms'", "quiet = '500ms', stays_down = ['n1']").expect(RUN, 0, &["valid"]);
-}
-
-#[test]
-fn tier_ci_a_system_does_not_start_if_nobody_serves_or_an_answer_is_not_described() {
-    let Some(shop) = store(2, "503", "") else { return };
-    shop.expect(RUN, 2, &["was not ready", "add its status or error code to `refused`"]);
-    shop.edit("503 {each:{address}: }", "421 nobody");
-    shop.expect(RUN, 2, &["no member executed write within `starts_within`: status 421"]);
 }
 
 #[test]
@@ -95,32 +61,6 @@ fn a_fault_has_an_effect_on_requests_that_are_rare_and_quick() {
     assert!((995..=1_005).contains(&wrong_clock_ms), "{wrong_clock_ms}");
 }
 
-/// The same store behind a client program that answers a mismatch with this JSON.
-fn behind_program(nodes: u32, standbys: &str, mismatch: &str) -> Option<Shop> {
-    let shop = store(nodes, standbys, "")?;
-    let program = format!(
-        "[system.client]\ncommand = '''python3 -S {{here}}/client.py '{mismatch}' '''\nfunctions = ['read', 'write', 'cas']\n"
-    );
-    shop.edit(CLIENT, &program).write("client.py", include_str!("client.py"));
-    shop.edit("rate = '20/s'", "rate = '20/s', mix = { read = 1, write = 1, cas = 2 }");
-    Some(shop)
-}
-
-#[test]
-fn tier_ci_a_cas_of_a_client_program_needs_no_result_if_a_mismatch_is_told_apart() {
-    let Some(shop) = behind_program(2, "421", r#"{"fail": "mismatch"}"#) else { return };
-    shop.edit("[system.client]", &format!("{LEADER}[system.client]"));
-    shop.expect(RUN, 0, &["valid", "n1 did not serve", "reports a mismatch of `cas` as `fail`"]);
-    shop.edit(r#"{"fail": "mismatch"}"#, r#"{"ok": null}"#);
-    shop.expect(RUN, 65, &["that means a success", r#"answer `{"ok": false}`"#]);
-}
-
-#[test]
-fn a_member_that_is_not_listening_behind_a_client_program_is_no_standby() {
-    let Some(shop) = behind_program(2, "closed", r#"{"ok": false}"#) else { return };
-    shop.expect(RUN, 2, &["n1", "was not ready"]);
-}
-
 /// A primary and its replica, which the fault `promote` turns into a second primary.
 fn promoted_replica(workload: &str, rest: &str) -> Option<Shop> {
     let system = format!(
@@ -157,18 +97,4 @@ fn tier_ci_two_members_that_both_lead_and_accept_writes_are_called_a_split_brain
     shop.expect(RUN, 1, &["n1 still acted as leader", "(split brain)"]);
     // Without their roles, only the writes show it.
     shop.edit("leader = {", "# {").expect(RUN, 1, &["both accepted writes to", "split brain"]);
-}
-
-#[test]
-fn tier_ci_a_mismatch_that_is_reported_as_a_failure_costs_no_availability() {
-    let Some(shop) = behind_program(2, "421", r#"{"fail": "mismatch"}"#) else { return };
-    shop.edit("20/s", "60/s").edit("1500ms", "4s");
-    let slo = "[[slo]]\nmetric = 'availability'\nat_least = '90%'\n";
-    shop.edit("[system.client]", &format!("{slo}{LEADER}[system.client]"));
-    shop.expect(RUN, 0, &["100%", "counts these requests as served"]);
-    assert!(shop.read(&format!("{RESULT}/history.jsonl")).contains("did not match: mismatch"));
-    shop.edit("\"mismatch\"", "\"not the leader\"");
-    shop.expect(RUN, 2, &["an SLO includes `cas`"]);
-    shop.edit("at_least = '90%'", "at_least = '90%'\nfunction = 'write'").edit("'4s'", "'12s'");
-    shop.expect(RUN, 0, &["100%", "recovery time exclude `cas`"]);
 }

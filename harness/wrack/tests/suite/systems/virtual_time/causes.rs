@@ -10,6 +10,8 @@ use super::{RESULT, RUN, check, fault, log, of_python, project, store, store_in_
 use crate::causes::cause_in;
 use crate::program::root;
 
+wrack_cases::tests!("causes.cases");
+
 /// The store of the benchmarks, but it syncs each write only when the next one arrives.
 fn syncs_late() -> String {
     let (write, sync) = ("os.write(log, f\"\\n{key} {value} ;\".encode())", "os.fsync(log)");
@@ -340,22 +342,6 @@ fn tier_ci_an_ignored_error_of_a_sync_is_the_cause_of_the_loss_at_a_later_restar
     }
 }
 
-#[test]
-fn tier_ci_a_search_blames_the_disk_error_that_failed_the_sync_of_a_lost_write() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let system =
-        store("python3 -S {here}/store.py").replace("nodes", "tolerates = ['disk-error']\nnodes");
-    let limits = "[system.search]\nfaults = ['disk-error', 'crash', 'failpoint', 'pause']\n";
-    let folder = project(&(system + limits), IGNORES_EIO, "");
-    let sweep = "sweep --system system.toml --jobs 1 --until-found --seeds 0..100";
-    let sweep = Vec::from_iter(sweep.split(' '));
-    let cause =
-        cause_in(&check(folder.path(), &sweep, 1, " failed, but n1 acknowledged write(").out);
-    assert!(cause.contains("Triggered by disk error F") && cause.contains("n1 crashed"), "{cause}");
-}
-
 /// A project whose disk fails at 500 ms, and k0 is written at 100 ms and 600 ms.
 fn with_failed_sync(store: &str, rest: &str) -> TempDir {
     let error = fault("disk-error", "").replace("1500ms", "500ms").replace("1s", "200ms");
@@ -382,41 +368,6 @@ fn tier_ci_a_cause_shows_a_sync_that_failed_before_the_lost_write_began() {
     let folder = with_failed_sync(&store, &(later + &fault("crash", "")));
     let cause = check_cause(&folder, &["n1's sync of k0 failed with EIO"]);
     assert!(!cause.contains("timing"), "{cause}");
-}
-
-#[test]
-fn tier_ci_an_exit_after_a_failed_sync_is_no_finding() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let store = IGNORES_EIO.replace("        return", "        os._exit(1)");
-    let folder = with_failed_sync(&store, &operation(2900, "'read'"));
-    let verbose = [&RUN[..], &["-v"]].concat();
-    let out = check(folder.path(), &verbose, 0, "n1 exited with code 1").out;
-    assert!(!out.contains("finding"), "{out}");
-}
-
-#[test]
-fn tier_ci_a_failed_sync_does_not_hide_the_exit_of_a_later_process() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let panics = "        if written == ['3']:\n            os._exit(7)\n        for value in";
-    let later = operation(2500, "'write'\nvalue = 3") + &operation(2900, "'read'");
-    // The process that saw the error either exits, or carries on until it is crashed.
-    for (reaction, crash) in [("os._exit(1)", String::new()), ("return", fault("crash", ""))] {
-        let store = IGNORES_EIO.replace("        return", &format!("        {reaction}"));
-        let store = store.replace("        for value in", panics);
-        let folder = with_failed_sync(&store, &(crash.replace("1s", "200ms") + &later));
-        let out = check(folder.path(), &RUN, 0, "a sync had failed before it last started").out;
-        assert!(out.contains("finding: n1 exited with code 7"), "{out}");
-        assert!(!out.contains("finding: n1 exited with code 1"), "{out}");
-        let path = folder.path().join("system.toml");
-        let system = fs::read_to_string(&path).unwrap();
-        fs::write(path, system.replace("nodes", "exits = 'forbidden'\nnodes")).unwrap();
-        let out = check(folder.path(), &RUN, 2, "unless it had found the damage").out;
-        assert!(!out.contains("does not affect the verdict"), "{out}");
-    }
 }
 
 #[test]

@@ -6,6 +6,8 @@ use tempfile::TempDir;
 
 use super::{Need, RESULT, RUN, check, lacks, project, store, store_in_python};
 
+wrack_cases::tests!("operators.cases");
+
 const COMMAND: &str = "python3 {here}/store.py";
 const SEARCH: [&str; 8] =
     ["sweep", "--system", "system.toml", "--jobs", "1", "--until-found", "--seeds", "0..12"];
@@ -59,59 +61,6 @@ fn changes_happen_in_order_and_a_failed_step_is_repeated_with_the_next_peer() {
             "true n1 10.77.0.2 10.77.0.3"
         ]
     );
-}
-
-#[test]
-fn an_exit_before_the_end_of_a_join_is_only_noted() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let command = format!("mkdir tried && exec timeout 1 {COMMAND}; exec {COMMAND}");
-    let folder = changing(&format!(
-        "leave = 'true'\njoin = {{ command = 'sh -c \"{command}\"', after = 'sleep 1.5' }}"
-    ));
-    check(folder.path(), &RUN, 0, "n3 exited with code 124 during its join")
-        .says("passed: no-unexpected-exits");
-}
-
-#[test]
-fn a_change_that_is_declined_or_never_succeeds_gives_no_verdict() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let folder = changing("leave = 'false'\njoin.before = 'sh -c \"exit 77\"'");
-    check(folder.path(), &RUN, 2, "n3 did not join: its command declined")
-        .says("`leave` of n1 did not succeed");
-}
-
-#[test]
-fn tier_ci_a_search_draws_the_upgrade_and_names_what_it_leaves_out() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let keys = format!("upgrade = 'sh -c \"rm log; exec {COMMAND}\"'\nfaults.tidy.inject = 'true'");
-    let folder = searched(&keys, "'upgrade'", &store_in_python());
-    check(folder.path(), &SEARCH, 1, "the fault tidy: `[system.search]` excludes it")
-        .says("linearizable violated");
-}
-
-#[test]
-fn tier_all_a_search_aims_a_crash_into_an_own_fault() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let rewrite = r#"        with lock:
-            if key == "rewrite":
-                os.ftruncate(log, 0)
-                os.write(log, "".join(f"\n{k} {v} ;" for k, v in values.items()).encode())
-                os.fsync(log)
-"#;
-    let python = store_in_python().replace("        with lock:\n", rewrite);
-    let request =
-        "exec 3<>/dev/tcp/{address}/8080 && (echo GET /rewrite HTTP/1.0; echo) >&3 && cat <&3";
-    let keys = format!("faults.rewrite.inject = 'bash -c \"{request}\"'");
-    let folder = searched(&keys, "'rewrite', 'crash', 'failpoint'", &python);
-    check(folder.path(), &SEARCH, 1, "linearizable violated");
 }
 
 #[test]

@@ -8,6 +8,8 @@ use tempfile::TempDir;
 use super::super::needs::{Need, lacks};
 use super::{RESULT, RUN, check, project, store_in_python};
 
+wrack_cases::tests!("outages.cases");
+
 const SYSTEM: &str = "[system]
 time = 'virtual'
 [system.kinds.web]
@@ -73,39 +75,6 @@ fn the_first_planned_outage_outlasts_a_callers_patience_and_fills_two_cells() {
 }
 
 #[test]
-fn tier_ci_the_first_round_tests_every_outage_and_no_theme_accuses_a_correct_stack() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let folder = stack("correct", "[system.faults.tidy]\ninject = 'true'\n", "");
-    // The operator's theme takes every third seed, so one seed of it is enough here.
-    wrack(&folder, "sweep --system system.toml --seeds 1..2 --out operator", 0, "the faults")
-        .prints("tidy");
-    let folder = stack("correct", "", "");
-    wrack(
-        &folder,
-        "sweep --system system.toml --jobs 1 --seeds 0..30",
-        0,
-        "outages: 14 of 14 tested\n",
-    )
-    .prints("themes: ");
-}
-
-#[test]
-fn tier_all_a_gate_that_starts_after_the_planned_outages_says_so() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let folder = stack("correct", "[system.search]\nfaults = ['pause']\n", "");
-    wrack(
-        &folder,
-        "gate --system system.toml --jobs 1 --seeds 5..14",
-        0,
-        "the planned outages are in the seeds 0..",
-    );
-}
-
-#[test]
 fn a_reset_loses_the_response_and_the_next_one_waits_for_a_reconnect() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -123,15 +92,4 @@ fn a_reset_loses_the_response_and_the_next_one_waits_for_a_reconnect() {
     };
     assert_eq!(resets("fixed-pool"), 1);
     assert!(resets("no-pool") > 10);
-}
-
-#[test]
-fn a_system_file_keeps_its_own_fault_named_connection_reset() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let own = "[system.faults.connection-reset]\ninject = 'true'\nheal = 'true'\n";
-    let folder = stack("correct", own, RESETS);
-    check(folder.path(), &RUN, 0, "1 of 1 fault had an effect");
-    assert!(!read(&folder, &format!("{RESULT}/members/web.log")).contains("reset by peer"));
 }

@@ -7,7 +7,8 @@ use wrack_plain_text::cause::ONLY_TIMING;
 
 use super::super::needs::{Need, lacks};
 use super::{RESULT, RUN, check, project};
-use crate::systems::monitored::LAST_TRACE;
+
+wrack_cases::tests!("retries.cases");
 
 const SAME_REQUEST: &str = "the same request";
 
@@ -61,43 +62,4 @@ fn a_duplicated_increment_shows_both_requests() {
         result["faults"][0]["effect"],
         read("members/web.log").matches("reset by peer").count()
     );
-}
-
-#[test]
-fn tier_ci_a_retry_is_not_blamed_for_an_excess_that_needs_no_fault() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let folder = counter(RESETS);
-    let miscounting = include_str!("retries/counter.py")
-        .replace("% totals[key]", "% (totals[key] + 100 * (totals[key] > 10))");
-    fs::write(folder.path().join("store.py"), miscounting).unwrap();
-    let ran = check(folder.path(), &RUN, 1, "without faults");
-    assert!(!ran.out.contains(SAME_REQUEST) && !ran.out.contains(LAST_TRACE), "{}", ran.out);
-}
-
-#[test]
-fn tier_all_a_duplicate_does_not_shrink_to_a_loss() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let folder = counter(&format!(
-        "{RESETS}, {{ kind = 'crash', target = 'db', at = '2s', for = '100ms' }}"
-    ));
-    let too_low = "Counter too low";
-    check(folder.path(), &[&RUN[..], &["-v"]].concat(), 1, "Counter too high").prints(too_low);
-    let shrunk = check(folder.path(), &["shrink", RESULT], 0, "Counter too high");
-    assert!(!shrunk.out.contains(too_low), "{}", shrunk.out);
-}
-
-#[test]
-fn an_exit_at_the_start_names_the_outage_of_the_dependency() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let folder = counter(
-        "{ kind = 'pause', target = 'db', at = '500ms', for = '2s' }, \
-         { kind = 'crash', target = 'web', at = '1s', for = '100ms' }",
-    );
-    check(folder.path(), &RUN, 1, "cause: web restarted during the pause of db");
 }

@@ -8,6 +8,8 @@ use tempfile::TempDir;
 use super::super::needs::{Need, lacks};
 use super::{RESULT, RUN, check, fault, log, of_python, project, store, store_in_python};
 
+wrack_cases::tests!("search.cases");
+
 /// The store with other lines in the place of its sync of a write.
 fn store_with(lines: &str) -> String {
     let (store, sync) = (store_in_python(), "                os.fsync(log)\n");
@@ -117,35 +119,4 @@ fn tier_ci_a_sweep_counts_the_action_of_a_failpoint_as_a_fault_with_an_effect() 
     let line = |start| out.lines().find(|line| line.starts_with(start)).unwrap();
     assert!(line("  tried: ").contains("power-failure"), "{out}");
     assert!(!line("  never reached or without effect: ").contains("power-failure"), "{out}");
-}
-
-#[test]
-fn tier_ci_a_search_whose_faults_have_no_effect_is_unknown_unless_it_looks_for_races() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let system =
-        store("python3 {here}/store.py").replace("nodes", "tolerates = ['disk-error']\nnodes");
-    let never_syncs = store_in_python().replace("os.fsync", "id");
-    for (faults, seeds, code, part) in [
-        ("'disk-error'", "0..4", 2, "no fault had an effect in any seed"),
-        ("'disk-error'", "0..1", 0, "PASS"),
-        ("'failpoint'", "0..3", 0, "PASS"),
-    ] {
-        let limits = format!("[system.search]\nfaults = [{faults}]\n");
-        search(&project(&(system.clone() + &limits), &never_syncs, ""), seeds, code, part);
-    }
-}
-
-#[test]
-fn tier_ci_a_search_that_is_narrowed_to_disk_errors_aims_them_at_call_sites() {
-    if lacks(&[Need::Namespaces]) {
-        return;
-    }
-    let system =
-        store("python3 {here}/store.py").replace("nodes", "tolerates = ['disk-error']\nnodes");
-    let limits = "[system.search]\nfaults = ['disk-error']\n";
-    let folder = project(&(system + limits), &store_in_python(), "");
-    // This seed has that theme.
-    search(&folder, "5..6", 0, "; the faults disk-error, failpoint\n");
 }

@@ -7,6 +7,8 @@ use tempfile::TempDir;
 use super::{Need, RUN, check, fault, lacks, project};
 use crate::program::Ran;
 
+wrack_cases::tests!("verdicts.cases");
+
 const STILL_REFUSED: &str = "still refused";
 
 const REQUESTS: &str = "url = 'http://{address}:8080'\nadd = { request = 'PUT /{key}/{value}' }\n\
@@ -57,38 +59,6 @@ impl Case {
 }
 
 #[test]
-fn a_slow_attempt_is_counted_and_one_that_hangs_is_an_anomaly() {
-    let Some(case) = Case::new("dawdles", "") else { return };
-    case.run(0, "1 unanswered attempt");
-    case.change("dawdles", "hangs").run(1, "n1 never answered read(k").prints("a retry succeeded");
-}
-
-#[test]
-fn tier_ci_a_slow_recovery_breaks_only_a_stated_bound() {
-    for mode in ["replays", "lease"] {
-        let Some(case) = Case::crashed(mode) else { return };
-        case.run(0, "recovered after 4");
-        case.change("[phases]", "[[guarantee]]\ncode = 'liveness'\nwithin = '20s'\n[phases]");
-        case.run(1, "for 20s without any fault");
-    }
-}
-
-#[test]
-fn a_recovery_that_may_need_the_load_to_stop_is_unknown() {
-    let Some(case) = Case::crashed("overloaded") else { return };
-    case.change("quiet = \"2s\"", "quiet = '7s'").run(2, "may never recover under load");
-    case.change("overloaded", "lease").run(0, "recovered after 4");
-}
-
-#[test]
-fn tier_ci_a_function_that_never_works_again_on_a_key_is_an_anomaly() {
-    let Some(case) = Case::crashed("shard") else { return };
-    case.run(1, "read on k0 kept failing");
-    case.change("shard", "frozen").run(1, "add on k").prints("status 500");
-    case.change("url =", "refused = [500]\nurl =").run(1, "No recovery: add on k");
-}
-
-#[test]
 fn tier_ci_an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_forbid() {
     let Some(case) = Case::crashed("stumbles") else { return };
     let finding = "finding";
@@ -111,31 +81,6 @@ fn tier_ci_an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_f
 }
 
 #[test]
-fn a_member_whose_exits_are_accepted_may_exit_regularly() {
-    let Some(case) = Case::new("recycles", "") else { return };
-    case.with("exits = 'accepted'").run(0, "n1 exited with code 0");
-}
-
-#[test]
-fn a_member_may_keep_exiting_until_its_lease_has_expired() {
-    let Some(case) = Case::crashed("impatient") else { return };
-    case.run(0, "recovered after 2");
-}
-
-#[test]
-fn a_message_in_any_language_is_no_data() {
-    let Some(case) = Case::new("sheds", "") else { return };
-    case.run(0, "the system file does not explain");
-    case.change("sheds", "rations").run(0, "no-lost-writes");
-}
-
-#[test]
-fn the_smoke_test_fails_if_a_function_never_succeeds() {
-    let Some(case) = Case::new("broken", "") else { return };
-    case.change("{key}", "all").change("keys = 2", "keys = 1").run(65, "it never succeeds");
-}
-
-#[test]
 fn tier_ci_pages_are_noticed_and_can_be_followed() {
     let Some(case) = Case::new("pages 7", "") else { return };
     case.run(65, "no read returns more than 7 of");
@@ -150,26 +95,6 @@ fn tier_ci_pages_are_noticed_and_can_be_followed() {
     for pair in ways.windows(2) {
         case.change(pair[0], pair[1]).run(0, "linearizable");
     }
-}
-
-#[test]
-fn tier_ci_client_programs_outlive_the_load_and_read_their_replicas() {
-    let Some(case) = Case::new("plain", "") else { return };
-    case.change(
-        REQUESTS,
-        "command = 'python3 -S {here}/store.py client merges'\nfunctions = ['add', 'read']",
-    );
-    case.change("rate =", "pace = 'closed'\nrate =")
-        .with("promises = ['no-lost-writes']\nsettles_within = '60s'");
-    case.run(0, "late, not lost");
-    case.change("no-lost-writes", "convergence").run(0, "passed: convergence");
-    case.change("merges", "deaf").run(1, "Replicas diverged");
-}
-
-#[test]
-fn data_that_wrack_has_removed_from_tmp_is_not_lost() {
-    let Some(case) = Case::crashed("temporary") else { return };
-    case.run(2, "n1 synced /tmp/log, but starts again with an empty /tmp");
 }
 
 #[test]
