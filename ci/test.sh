@@ -74,28 +74,11 @@ export CARGO_TERM_COLOR=never
 # Tests in real time mostly wait. On a single thread, a test that is skipped would not know its name.
 export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(getconf _NPROCESSORS_ONLN) + 1))}
 
-# The quick tests have the profile and the features of `cargo wrack-systems`, so Cargo reuses that build.
-quick_packages=(--package={wrack,wrack-checkers,wrack-metrics,wrack-runs})
-quick_build=(--locked "${quick_packages[@]}" --no-default-features --features 'play,redis')
-
-build_quick() {
-    cargo test "${quick_build[@]}" --no-run --lib --test exhaustive --test suite
-}
+# The quick tests are those of a bare `cargo test`. Here they have the features of `cargo wrack-systems`, so Cargo reuses that build.
+quick_build=(--locked --no-default-features --features 'play,redis')
 
 quick_test() {
-    WRACK_CASES=quarter cargo test "${quick_build[@]}" --no-fail-fast "$@" --skip=tier_all_ --skip=tier_ci_
-}
-
-quick_units() {
-    quick_test --lib --test exhaustive --
-}
-
-quick_commands() {
-    local filter filters=()
-    while read -r filter; do
-        [[ $filter != [a-z]* ]] || filters+=("$filter")
-    done <ci/quick-tests.txt
-    quick_test --test suite -- "${filters[@]}"
+    cargo test "${quick_build[@]}" --no-fail-fast "$@"
 }
 
 not_in_quick="These were the quick tests, with a quarter of the laws' cases. They left out lints, most crates' unit tests,
@@ -123,16 +106,17 @@ no_warnings() {
 }
 
 rust_tests() {
+    export WRACK_CASES=${WRACK_CASES:-full}
     if $all; then
         echo "with the packaged program, all cases, debug assertions and PROPTEST_RNG_SEED=$first"
         export WRACK=$wrack PROPTEST_RNG_SEED=$first
     fi
     if [ "$mode" = test ]; then
-        cargo_test "${test_targets[@]}" -- "$selection"
+        cargo_test "${test_targets[@]}" -- --include-ignored "$selection"
     elif $all; then
-        cargo_test --tests
+        cargo_test --tests -- --include-ignored
     else
-        cargo_test --tests -- --skip=tier_all_
+        cargo_test --tests -- --include-ignored --skip=tier_all_
     fi
 }
 
@@ -190,8 +174,8 @@ readme_commands() {
 }
 
 on_madsim() {
-    cargo mad test --locked -p wrack-engines -p wrack --lib --test raft -- --skip on_turmoil
-    cargo mad test --locked -p wrack-engines -p wrack --test suite engines::
+    cargo mad test --locked -p wrack-engines -p wrack --lib --test raft -- --include-ignored --skip on_turmoil
+    cargo mad test --locked -p wrack-engines -p wrack --test suite -- --include-ignored engines::
     cargo mad test --locked -p madsim-store
     ENGINES=madsim SEEDS=1 WRACK=target/madsim/debug/wrack bash tools/engines.sh
 }
@@ -210,9 +194,9 @@ real_bugs() {
 # The step `tests` includes the quick tests, so the higher tiers do not repeat the quick steps.
 each_step() {
     local visit=$1
-    "$visit" quick-build quick source "build of the program and the quick tests" build_quick
-    "$visit" quick-units quick source "checkers against their brute-force twins, metrics and the gate" quick_units
-    "$visit" quick-commands quick source "trace hashes, laws, commands, reports and a real program" quick_commands
+    "$visit" quick-build quick source "build of the program and the quick tests" quick_test --no-run --lib --test exhaustive --test suite
+    "$visit" quick-units quick source "checkers against their brute-force twins, metrics and the gate" quick_test --lib --test exhaustive
+    "$visit" quick-commands quick source "trace hashes, laws, commands, reports and a real program" quick_test --test suite
 
     "$visit" format ci source "formatting" lint formatting
     "$visit" python ci source "lints of Python" lint bash tools/lint-scripts.sh python

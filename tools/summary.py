@@ -27,6 +27,8 @@ PANIC = re.compile(r"^thread '(.+?)'.* panicked at (.+(?:\n.+){0,6})", re.MULTIL
 # A test program that crashed, or that lacks the usual harness, names no failed test.
 FAILED_PROGRAM = re.compile(r"^error: test failed, to rerun pass `(.+)`$", re.MULTILINE)
 IGNORED = re.compile(r"^test (.+) \.\.\. ignored(?:, (.*))?$", re.MULTILINE)
+# The reason of an ignored test that is not quick. The higher tiers run it.
+HIGHER_TIER = "slow"
 # Written by the crate wrack-skip. Rust's harness counts such a test as passed.
 NOT_RUN = re.compile(r"^not run( \(optional\))?: (.+)$", re.MULTILINE)
 RETRIED = re.compile(r"^retried: (.+)$", re.MULTILINE)
@@ -86,7 +88,8 @@ class Tally:
         for optional, line in not_run:
             (self.optional if optional else self.skipped).append(line)
         for test, reason in IGNORED.findall(step.log):
-            self.skipped.append(f"{test}: {reason or 'it is marked as ignored'}")
+            if reason != HIGHER_TIER:
+                self.skipped.append(f"{test}: {reason or 'it is marked as ignored'}")
 
 
 def programs_without_a_failed_test(log: str) -> list[str]:

@@ -36,7 +36,6 @@ class Selection(unittest.TestCase):
         for name, text in {
             "bin/cargo": CARGO,
             "ci/install.sh": 'echo "install $*"',
-            "ci/quick-tests.txt": "# A comment\nlaws::\n\ngate::one\n",
             "ci/build.sh": "echo ./packaged",
         }.items():
             (self.folder / name).write_text(text)
@@ -66,11 +65,13 @@ class Selection(unittest.TestCase):
         for option, skipped in [("", ["all"]), ("--ci", ["all"]), ("--all", [])]:
             output = self.run_script(f"{option} --step tests")
             self.assertEqual(re.findall(r"--skip=tier_(\w+)_", output), skipped)
+            self.assertIn("--tests -- --include-ignored", output)
 
     def test_the_quick_tier_installs_nothing_and_says_what_it_left_out(self) -> None:
         (self.folder / "ci/install.sh").write_text("exit 1")
         output = self.run_script("")
-        self.assertIn("--test suite -- laws:: gate::one --skip=tier_all_ --skip=tier_ci_\n", output)
+        self.assertIn(" --test suite\n", output)
+        self.assertNotIn("--include-ignored", output)
         self.assertIn("bash ci/test.sh --ci", output.splitlines()[-3])
 
     def test_the_quick_tier_has_the_build_of_the_aliases(self) -> None:
@@ -99,7 +100,8 @@ class Selection(unittest.TestCase):
         for options, targets in [("", "--tests"), ("-- --test suite", "--test suite")]:
             output = self.run_script(f"--test tier_all_x {options}")
             self.assertEqual(steps(output), ["tests"])
-            self.assertIn(f"cargo test {FLAGS} --no-fail-fast {targets} -- tier_all_x\n", output)
+            command = f"cargo test {FLAGS} --no-fail-fast {targets} -- --include-ignored tier_all_x"
+            self.assertIn(f"{command}\n", output)
 
     def test_a_name_that_matches_nothing_is_an_error(self) -> None:
         self.assertIn("no test ran", self.run_script("--test no_such_test", code=1))

@@ -79,6 +79,10 @@ class Steps(unittest.TestCase):
         steps = f"step a echo 'test x as root ... ignored, no namespaces\n{TWO}'"
         self.check(steps, (0, 1), "x as root: no namespaces", "2 passed, 0 failed, 1 skipped")
 
+    def test_a_slow_test_is_left_to_a_higher_tier(self):
+        steps = f"step a echo 'test x ... ignored, slow\n{TWO}'"
+        self.check(steps, (0, 0), "", "2 passed, 0 failed, 0 skipped")
+
     def test_a_script_that_cannot_run_is_listed_with_its_last_line(self):
         steps = "step a sh -c 'echo first; echo install etcd >&2; exit 77'"
         self.check(steps, (0, 1), "a: install etcd", "0 passed, 0 failed, 1 skipped")

@@ -30,7 +30,8 @@ const ISOLATED_CLIENT: NodeId = NodeId(SERVERS as u16);
 type RaftMember = Member<RaftDesign>;
 
 #[test]
-fn tier_ci_on_turmoil_raft_is_linearizable_while_its_leader_is_cut_off() {
+#[ignore = "slow"]
+fn on_turmoil_raft_is_linearizable_while_its_leader_is_cut_off() {
     check_reference(&engines::TURMOIL);
 }
 
@@ -40,7 +41,8 @@ fn on_turmoil_a_leader_that_reads_locally_serves_stale_values() {
 }
 
 #[test]
-fn tier_ci_on_turmoil_a_seed_gives_the_same_history_twice() {
+#[ignore = "slow"]
+fn on_turmoil_a_seed_gives_the_same_history_twice() {
     check_twice(&engines::TURMOIL);
 }
 

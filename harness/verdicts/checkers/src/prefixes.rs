@@ -66,7 +66,8 @@ fn is_violated_early(guarantee: &Guarantee, random: &Random) -> bool {
 }
 
 #[test]
-fn tier_ci_a_violation_in_a_prefix_is_a_violation_in_the_whole_history() {
+#[ignore = "slow"]
+fn a_violation_in_a_prefix_is_a_violation_in_the_whole_history() {
     let finals = || ALL.iter().filter(|guarantee| profile(guarantee.info.code).is_final);
     let mut tested_counts = BTreeMap::from_iter(finals().map(|one| (one.info.code, 0)));
     let mut false_violations = BTreeMap::new();

@@ -41,6 +41,7 @@ fn judge(file: &str, model: &str, code: &str) -> Judgement {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_recorded_history_has_the_expected_verdict() {
     for (file, model, code, verdict, why) in ROWS {
         let judgement = judge(file, model, code);
@@ -49,6 +50,7 @@ fn every_recorded_history_has_the_expected_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_is_lost_is_counted() {
     let lost =
         |file, model, code| judge(file, model, code).observed.expect("the verdict contains counts");

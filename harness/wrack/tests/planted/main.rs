@@ -88,6 +88,10 @@ fn main() -> ExitCode {
     if names.peek().is_some() && !names.any(|name| "planted".contains(&name)) {
         return ExitCode::SUCCESS;
     }
+    if !std::env::args().any(|word| word == "--include-ignored" || word == "--ignored") {
+        println!("test planted ... ignored, slow");
+        return ExitCode::SUCCESS;
+    }
     the_gate_fails_on_a_broken_reference_and_names_it();
     the_gate_fails_on_a_design_that_is_not_deterministic();
     let count = 2 + regressions::run_tests();

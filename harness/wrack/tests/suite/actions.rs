@@ -25,6 +25,7 @@ fn ended_before(run: &Run, ns: u64) -> Vec<&Operation> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn everything_before_an_action_stays_the_same_and_something_after_it_changes() {
     for (design, workload, node, setting) in [
         ("raft", "register", "n2", "design.heartbeat = '20ms'"),
@@ -67,6 +68,7 @@ fn everything_before_an_action_stays_the_same_and_something_after_it_changes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shedding_and_a_new_rate_have_the_stated_size() {
     let run = execute(
         "design = { name = 'raft' }\nworkload = { name = 'register', rate = '100/s' }\nphases = { faults = '20s', quiet = '1s' }\n\
@@ -92,6 +94,7 @@ fn shedding_and_a_new_rate_have_the_stated_size() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_forced_failover_is_safe_with_fencing_and_splits_the_brain_without_it() {
     let sections = |variant: &str| {
         format!(
@@ -105,6 +108,7 @@ fn a_forced_failover_is_safe_with_fencing_and_splits_the_brain_without_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn of_overlapping_sheds_only_the_one_that_rejects_requests_has_an_effect() {
     let run = execute(
         "design = { name = 'raft' }\nworkload = { name = 'register', rate = '100/s' }\nphases = { faults = '4s', quiet = '1s' }\n\
@@ -120,6 +124,7 @@ fn of_overlapping_sheds_only_the_one_that_rejects_requests_has_an_effect() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rolling_restart_fails_exactly_if_one_of_its_nodes_stays_dead() {
     for node in ["n1", "n2", "n3"] {
         let outcome = |lasts: &str| {
@@ -141,6 +146,7 @@ fn a_rolling_restart_fails_exactly_if_one_of_its_nodes_stays_dead() {
 
 /// This also holds for the restarts that are still due when `for` has passed, and for those of a rollback.
 #[test]
+#[ignore = "slow"]
 fn a_deploy_keeps_one_node_at_a_time_down_for_a_second() {
     for (keys, restarts) in [
         ("", 3),
@@ -166,6 +172,7 @@ fn a_deploy_keeps_one_node_at_a_time_down_for_a_second() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_action_after_the_recovery_never_improves_an_outage_metric() {
     let crash = "fault = [{ kind = 'crash', target = 'owner-1', at = '1s', for = '2s' }]";
     let restart = "{ kind = 'restart', target = 'owner-1', at = '1s' },";
@@ -195,6 +202,7 @@ slo = [
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rollback_is_done_only_if_the_old_version_runs_again() {
     for (bake, status) in [("60s", ActionStatus::Done), ("1s", ActionStatus::Failed)] {
         let sections = format!(

@@ -27,6 +27,7 @@ fn shop(policy: &str, fault: &str) -> String {
 
 /// By Little's law, ten orders a second hold 30 workers with a timeout of 3 s. Without one, they hold all 70 after about 7 s.
 #[test]
+#[ignore = "slow"]
 fn a_call_without_a_timeout_waits_until_the_fault_is_over() {
     for fault in [
         "kind = 'pause', target = 'payments'",
@@ -45,6 +46,7 @@ fn a_call_without_a_timeout_waits_until_the_fault_is_over() {
 
 /// About every second seed loses a response, and each lost response is a duplicate, whatever the back-off is.
 #[test]
+#[ignore = "slow"]
 fn a_rare_violation_is_not_blamed_on_a_guess() {
     let verdicts = |backoff: &str| {
         let folder = tempfile::tempdir().unwrap();

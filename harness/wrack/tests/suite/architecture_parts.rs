@@ -28,6 +28,7 @@ fn is_near(ran: &Ran, slo: usize, expected: f64, tolerance: f64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_name_of_an_endpoint_has_no_meaning() {
     let observe = |reader: &str, writer: &str| {
         let ran = run(&format!(
@@ -58,6 +59,7 @@ fn the_name_of_an_endpoint_has_no_meaning() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lost_or_late_invalidation_is_noticed_only_by_readers() {
     let with_fault = |keys: &str| {
         run(&format!(
@@ -87,6 +89,7 @@ fn a_lost_or_late_invalidation_is_noticed_only_by_readers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_write_to_a_cache_is_a_call_even_if_the_request_has_no_value_to_store() {
     let ran = run("workload.rate = '40/s'
         phases = { faults = '3s', quiet = '2s' }
@@ -103,6 +106,7 @@ fn a_write_to_a_cache_is_a_call_even_if_the_request_has_no_value_to_store() {
 
 /// A synchronous commit waits for the delay in sending, reads see both delays, and a failover loses what was not sent.
 #[test]
+#[ignore = "slow"]
 fn a_replica_is_late_in_receiving_and_in_replaying() {
     for (keys, commit_ms, stale_ms, loses_writes) in [
         ("send_lag = '600ms'", 0.0, 600.0, true),
@@ -132,6 +136,7 @@ fn a_replica_is_late_in_receiving_and_in_replaying() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_backlog_hides_the_writes_that_a_failover_has_lost() {
     for consumer in ["time = '1ms'", "errors = '100%'"] {
         let ran = run(&format!(

@@ -40,6 +40,7 @@ fn run(folder: &tempfile::TempDir, architecture: &str, flags: &[&str]) -> Ran {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_json_has_the_load_errors_and_latency_of_each_call() {
     let json = run(&tempfile::tempdir().unwrap(), PAGE, &["--format", "json"]).json();
     let calls = json["runs"][0]["calls"].as_array().unwrap();

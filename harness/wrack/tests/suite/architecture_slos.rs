@@ -60,6 +60,7 @@ fn check(sections: &str, expected: &[Expected]) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_part_of_a_shop_has_its_own_values() {
     let all = check(
         SHOP,
@@ -93,6 +94,7 @@ fn each_part_of_a_shop_has_its_own_values() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn three_tiers_of_three_attempts_make_twenty_seven_calls() {
     let tiers = "
 workload = { rate = '50/s' }
@@ -125,6 +127,7 @@ fault = [{ kind = 'downstream-failure', target = 'db', share = '100%', at = '2s'
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hedge_trades_a_few_calls_for_the_slow_pages() {
     let page = |policy: &str| {
         format!(
@@ -141,6 +144,7 @@ fn a_hedge_trades_a_few_calls_for_the_slow_pages() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fill_from_a_replica_is_stale_for_as_long_as_the_entry_lives() {
     let staleness = "metric = 'staleness', at_most = '1m', quantile = 'p100'";
     let is_fresh = "metric = 'staleness', at_most = '0s', quantile = 'p100'";
@@ -153,6 +157,7 @@ fn a_fill_from_a_replica_is_stale_for_as_long_as_the_entry_lives() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn retries_without_a_key_repeat_the_effects_of_one_part() {
     let orders = "
 workload.rate = '100/s'
@@ -172,6 +177,7 @@ store.db = {}
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failover_loses_the_writes_of_one_store() {
     let stores = "
 workload.rate = '100/s'
@@ -198,6 +204,7 @@ fault = [{ kind = 'crash', target = 'db-1', at = '3s', for = '3s' }]
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lease_has_no_holder_from_a_crash_until_it_expires() {
     let control_plane = "
 workload.rate = '10/s'
@@ -221,6 +228,7 @@ every = '1s'
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_slo_that_selects_nothing_is_unknown() {
     let only_reads = SHOP.replace(", order = 1", "").replace("'35s'", "'1s'");
     let all = slos(
@@ -239,6 +247,7 @@ fn an_slo_that_selects_nothing_is_unknown() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_selections_survive_writing_a_scenario() {
     let catalogue = wrack_runner::Catalogue::builtin().names();
     let slos = "slo = [

@@ -18,6 +18,7 @@ put.calls = [{ write = 'db' }]
 ";
 
 #[test]
+#[ignore = "slow"]
 fn a_promise_that_the_mix_cannot_test_is_unknown() {
     let folder = tempfile::tempdir().unwrap();
     write(folder.path(), "shop.toml", STALE_SHOP.replace("put = 1", "put = 0"));
@@ -45,6 +46,7 @@ fn measured(name: &str, settings: &[&str]) -> Vec<f64> {
 
 /// The bands come from the formulas in `docs/results/fidelity.md`.
 #[test]
+#[ignore = "slow"]
 fn tier_all_the_built_in_questions_have_their_expected_answers() {
     let check = |name, settings: &[&str], slo: usize, band: RangeInclusive<f64>| {
         let value = measured(name, settings)[slo];
@@ -59,7 +61,8 @@ fn tier_all_the_built_in_questions_have_their_expected_answers() {
 }
 
 #[test]
-fn tier_ci_two_hundred_services_on_a_thousand_nodes_run() {
+#[ignore = "slow"]
+fn two_hundred_services_on_a_thousand_nodes_run() {
     let mut text =
         "workload.rate = '10/s'\nphases = { faults = '4s', quiet = '2s' }\nstore.db = {}\n"
             .to_owned();

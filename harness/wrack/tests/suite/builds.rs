@@ -1,4 +1,4 @@
-//! The README's commands share one build, and the list of quick tests is current.
+//! The README's commands share one build.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -14,7 +14,9 @@ fn packages_of(alias: &str, tree_options: &[&str]) -> BTreeSet<String> {
     assert!(!words.iter().any(changes_profile), "{alias} has a profile of its own");
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["tree", "--locked", "--prefix=none", "--format={p} {f}"]).args(tree_options);
-    cargo.args(words.iter().filter(|word| word.contains("-features")));
+    cargo.args(
+        words.iter().filter(|word| word.contains("-features") || word.starts_with("--package")),
+    );
     let ran = Ran::of(cargo.current_dir(root()));
     ran.exits(0).out.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
 }
@@ -29,21 +31,8 @@ fn the_commands_of_the_readme_share_one_build() {
     let advice = "align the features in harness/wrack/Cargo.toml";
     let designs = packages_of("wrack", &["--edges=no-dev"]);
     let systems = packages_of("wrack-systems", &["--edges=no-dev"]);
-    let tests = packages_of(
-        "wrack-tests",
-        &["-pwrack", "-pwrack-checkers", "-pwrack-metrics", "-pwrack-runs"],
-    );
+    let tests =
+        packages_of("wrack-tests", &["-pwrack-checkers", "-pwrack-metrics", "-pwrack-runs"]);
     assert_eq!(rebuilt(&designs, &systems), ["wrack"], "{advice}");
     assert_eq!(rebuilt(&systems, &tests), Vec::<&str>::new(), "{advice}");
-}
-
-/// Renaming a test must not silently remove it from `ci/test.sh`. Other platforms lack the tests of virtual time.
-#[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-fn each_line_of_the_quick_list_selects_a_test() {
-    let mut suite = Command::new(std::env::current_exe().unwrap());
-    let listed = Ran::of(suite.args(["--list", "--skip=tier_ci_", "--skip=tier_all_"]));
-    for filter in page("ci/quick-tests.txt").lines().filter(|line| !line.starts_with('#')) {
-        assert!(listed.out.contains(filter), "no test matches {filter}");
-    }
 }

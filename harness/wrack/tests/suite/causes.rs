@@ -63,6 +63,7 @@ fn shown(catalogue: &Catalogue, scenario: &Scenario, variant: &str) -> Run {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_each_broken_variant_has_a_cause_on_the_page() {
     let catalogue = Catalogue::builtin();
     let names = catalogue.names();
@@ -103,7 +104,8 @@ fn tier_all_each_broken_variant_has_a_cause_on_the_page() {
 }
 
 #[test]
-fn tier_ci_the_faults_that_a_cause_names_survive_shrinking() {
+#[ignore = "slow"]
+fn the_faults_that_a_cause_names_survive_shrinking() {
     let catalogue = Catalogue::builtin();
     let names = catalogue.names();
     let all = scenarios(&names);
@@ -182,7 +184,8 @@ fn check_faults(case: Case<'_>, run: &Run) -> usize {
 
 /// Every twelfth broken variant, or each with `WRACK_ALL_CASES`.
 #[test]
-fn tier_ci_under_the_general_search_a_cause_names_only_faults_that_its_anomaly_needs() {
+#[ignore = "slow"]
+fn under_the_general_search_a_cause_names_only_faults_that_its_anomaly_needs() {
     let (each, seeds) =
         if std::env::var_os("WRACK_ALL_CASES").is_some() { (1, 40) } else { (12, 4) };
     let catalogue = Catalogue::builtin();
@@ -223,6 +226,7 @@ pub(crate) fn cause_in(out: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn of_a_repeated_crash_the_cause_names_the_one_that_lost_the_write() {
     // The trail is down three times. The first entry that it lacks is of a write during the first time.
     let scenario = r#"
@@ -244,6 +248,7 @@ fn of_a_repeated_crash_the_cause_names_the_one_that_lost_the_write() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_request_of_a_client_is_shown_as_its_operation() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().to_str().unwrap();

@@ -51,7 +51,8 @@ fn list_shows_the_catalogue() {
 }
 
 #[test]
-fn tier_ci_everything_in_the_catalogue_can_be_explained() {
+#[ignore = "slow"]
+fn everything_in_the_catalogue_can_be_explained() {
     for kind in ["designs", "faults", "guarantees", "workloads", "models", "metrics"] {
         let listed = run(&["list", kind, "--format", "json"]).json();
         for row in listed.as_array().unwrap() {

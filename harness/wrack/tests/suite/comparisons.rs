@@ -48,6 +48,7 @@ fn each(list: &Value, pointer: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_has_the_distribution_of_the_figures_of_single_runs() {
     let project = Project::with(OBJECTIVE);
     let runs = project.run("run case.toml --seeds 0..7 --keep none --format json").json();
@@ -73,6 +74,7 @@ fn a_sweep_has_the_distribution_of_the_figures_of_single_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_setting_is_part_of_the_result() {
     let project = Project::with("");
     let hash = |command: &str| {
@@ -99,6 +101,7 @@ fn a_setting_is_part_of_the_result() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_wrong_comparison_is_refused_before_it_starts() {
     let project = Project::with("");
     let many = Vec::from_iter((1..=17).map(|number| number.to_string())).join(",");
@@ -122,6 +125,7 @@ fn a_wrong_comparison_is_refused_before_it_starts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_comparison_names_what_meets_everything_and_is_the_same_in_parts() {
     let (project, sweep) = (Project::with(OBJECTIVE), format!("{DISTANCES} --seeds 0..12"));
     let whole = project.run(&sweep);
@@ -148,6 +152,7 @@ fn a_comparison_names_what_meets_everything_and_is_the_same_in_parts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn other_random_draws_are_no_difference() {
     // `id` is only the key of the fault's random numbers.
     let project = Project::with(
@@ -164,6 +169,7 @@ fn other_random_draws_are_no_difference() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_alternative_can_be_a_broken_variant_and_its_name_stays_text() {
     let alternative = "[alternatives.'=../<i>']\ntitle = '<u>'\nvariant = 'blind_rmw'";
     let project = Project::with(&format!("{OBJECTIVE}{alternative}"));
@@ -185,6 +191,7 @@ fn an_alternative_can_be_a_broken_variant_and_its_name_stays_text() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn figures_that_flatter_a_point_get_a_note_or_are_left_out() {
     let project = Project::with(OBJECTIVE);
     let sweep =

@@ -172,7 +172,8 @@ fn check_all(
 }
 
 #[test]
-fn tier_ci_each_anomaly_of_a_scenario_has_a_conflict_that_agrees_with_its_run() {
+#[ignore = "slow"]
+fn each_anomaly_of_a_scenario_has_a_conflict_that_agrees_with_its_run() {
     let catalogue = Catalogue::builtin();
     let scenarios = Vec::from_iter(read_scenarios(&catalogue.names()).into_iter().flatten());
     let codes = check_all(&catalogue, &scenarios, cases(0..1));
@@ -180,7 +181,8 @@ fn tier_ci_each_anomaly_of_a_scenario_has_a_conflict_that_agrees_with_its_run() 
 }
 
 #[test]
-fn tier_ci_each_anomaly_of_a_search_has_a_conflict_that_agrees_with_its_run() {
+#[ignore = "slow"]
+fn each_anomaly_of_a_search_has_a_conflict_that_agrees_with_its_run() {
     let catalogue = Catalogue::builtin();
     let names = catalogue.names();
     let searches = names.designs.iter().filter_map(|design| {
@@ -257,6 +259,7 @@ reads = 0
 "#;
 
 #[test]
+#[ignore = "slow"]
 fn the_diagram_and_the_count_mark_the_stale_read_and_not_the_correct_one() {
     let catalogue = Catalogue::builtin();
     let scenario = wrack_scenario::read("overlap", OVERLAPPING_WRITES, &catalogue.names()).unwrap();
@@ -324,6 +327,7 @@ fn transactions(model: &str, seed: u64) -> History {
 }
 
 #[test]
+#[ignore = "slow"]
 fn transactions_cut_off_at_the_time_of_an_anomaly_still_violate_the_level() {
     let mut blamed_reads = 0;
     for (model, seed) in (0..1_000).flat_map(|seed| [("rw-register", seed), ("list-append", seed)])

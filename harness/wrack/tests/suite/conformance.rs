@@ -1,6 +1,6 @@
 //! Histories that others recorded, judged as those who recorded them say.
 //!
-//! `WRACK_CONFORMANCE_DATA=FOLDER cargo test -p wrack --test suite -- conformance --nocapture` judges
+//! `WRACK_CONFORMANCE_DATA=FOLDER cargo test -p wrack --test suite -- --include-ignored conformance --nocapture` judges
 //! a folder and prints the counts; `cases` says what the folder must look like.
 
 use std::collections::BTreeMap;
@@ -82,6 +82,7 @@ struct Counts {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_recorded_history_is_judged_as_labelled() {
     let Some(folder) = wrack_skip::conformance_data() else { return };
     let mut families = BTreeMap::<String, Counts>::new();
@@ -131,6 +132,7 @@ fn every_recorded_history_is_judged_as_labelled() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_recorded_history_of_transactions_satisfies_the_levels_of_its_label() {
     let Some(folder) = wrack_skip::conformance_data() else { return };
     let mut levels = BTreeMap::<&str, Counts>::new();

@@ -17,7 +17,8 @@ const NAME: &str = "raft/leader-isolated";
 const RESULT: &str = "wrack-out/raft/leader-isolated/stale_local_read/0";
 
 #[test]
-fn tier_ci_every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
+#[ignore = "slow"]
+fn every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
     let folder = tempfile::tempdir().unwrap();
     let check = |words: &[&str], code, contains: &str| check(folder.path(), words, code, contains);
     check(&["run", NAME], 0, "using the built-in raft/leader-isolated");
@@ -38,7 +39,8 @@ fn tier_ci_every_command_that_takes_scenarios_takes_names_in_an_empty_folder() {
 }
 
 #[test]
-fn tier_ci_a_built_in_scenario_runs_as_its_file_does() {
+#[ignore = "slow"]
+fn a_built_in_scenario_runs_as_its_file_does() {
     let folder = tempfile::tempdir().unwrap();
     let words = |scenario, out| ["run", scenario, "--variant", "stale_local_read", "--out", out];
     check(folder.path(), &words(NAME, "wrack-out"), 0, "INVALID: Stale read");
@@ -52,6 +54,7 @@ fn tier_ci_a_built_in_scenario_runs_as_its_file_does() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_scenarios_of_the_repository_are_built_in() {
     let folder = tempfile::tempdir().unwrap();
     let names = |ran: Ran| -> Vec<String> {
@@ -68,6 +71,7 @@ fn all_scenarios_of_the_repository_are_built_in() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_misspelt_or_missing_name_gets_a_suggestion() {
     let folder = tempfile::tempdir().unwrap();
     let check = |words: &[&str], code, contains: &str| check(folder.path(), words, code, contains);
@@ -86,6 +90,7 @@ fn a_misspelt_or_missing_name_gets_a_suggestion() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_copy_runs_with_the_printed_command() {
     let folder = tempfile::tempdir().unwrap();
     let check = |words: &[&str], code, contains: &str| check(folder.path(), words, code, contains);
@@ -103,7 +108,8 @@ fn a_copy_runs_with_the_printed_command() {
 }
 
 #[test]
-fn tier_ci_the_run_of_a_built_in_scenario_can_be_repeated_in_any_folder() {
+#[ignore = "slow"]
+fn the_run_of_a_built_in_scenario_can_be_repeated_in_any_folder() {
     let (folder, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let words = ["run", NAME, "--variant", "stale_local_read"];
     let printed = "wrack run raft/leader-isolated --variant stale_local_read --seed 0";
@@ -126,6 +132,7 @@ fn tier_ci_the_run_of_a_built_in_scenario_can_be_repeated_in_any_folder() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_test_can_name_a_built_in_scenario() {
     wrack::scenario(NAME).variant("stale_local_read").assert_ok();
     let message = wrack::scenario("raft/leader-isolatd").outcome().unwrap_err();

@@ -18,6 +18,7 @@ fn result(out: &Path, path: &Path) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_isolated_leaders_give_the_expected_verdicts_and_reports_on_every_engine() {
     let path = Path::new("scenarios/raft/leader-isolated.toml");
     for engine in OTHERS {
@@ -40,6 +41,7 @@ fn tier_all_isolated_leaders_give_the_expected_verdicts_and_reports_on_every_eng
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_run_has_the_same_kinds_of_results_and_is_replayed_on_its_engine() {
     for engine in OTHERS {
         let folder = tempfile::tempdir().unwrap();
@@ -64,6 +66,7 @@ fn a_run_has_the_same_kinds_of_results_and_is_replayed_on_its_engine() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn real_sockets_give_the_same_verdict_but_are_not_deterministic() {
     let folder = tempfile::tempdir().unwrap();
     let path = short_scenario(folder.path(), "short", &[]);
@@ -79,6 +82,7 @@ fn real_sockets_give_the_same_verdict_but_are_not_deterministic() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_seed_gives_the_same_run_in_another_process() {
     let folder = tempfile::tempdir().unwrap();
     let path = short_scenario(folder.path(), "short", &[]);
@@ -90,6 +94,7 @@ fn a_seed_gives_the_same_run_in_another_process() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_unknown_engine_exits_64() {
     let folder = tempfile::tempdir().unwrap();
     let path = short_scenario(folder.path(), "short", &[]);
@@ -98,6 +103,7 @@ fn an_unknown_engine_exits_64() {
 
 #[cfg(not(madsim))]
 #[test]
+#[ignore = "slow"]
 fn a_build_without_madsim_names_the_command_that_adds_it() {
     let folder = tempfile::tempdir().unwrap();
     let path = short_scenario(folder.path(), "short", &[]);
@@ -119,6 +125,7 @@ fn a_build_without_madsim_names_the_command_that_adds_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn more_nodes_than_turmoil_supports_are_a_located_error() {
     let folder = tempfile::tempdir().unwrap();
     let replace = [("nodes = 3", "nodes = 25")];
@@ -130,6 +137,7 @@ fn more_nodes_than_turmoil_supports_are_a_located_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_matrix_shows_whether_a_verdict_depends_on_the_engine() {
     let folder = tempfile::tempdir().unwrap();
     let path = short_scenario(folder.path(), "short", &[]);

@@ -36,7 +36,7 @@ const STEPS: &[(&str, i32, &str)] = &[
     ("verify-determinism two.toml", 0, "two"),
 ];
 
-/// These commands need a game day, a web client or a program. `ci/quick-tests.txt` selects a test from the module of each.
+/// These commands need a game day, a web client or a program. The module of each has a quick test.
 const WITH_OWN_TESTS: [&str; 3] = ["gameday", "maelstrom", "play"];
 
 #[test]

@@ -15,6 +15,7 @@ fn export(kind: &str, result: &Path) -> Ran {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_format_is_written_and_reproducible() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "short", &[("[minimum]\nopen_in_fault = 5", SLO)]);
@@ -37,6 +38,7 @@ fn every_format_is_written_and_reproducible() {
 
 /// Every request is linked to its operation, and most operations are linked to their response.
 #[test]
+#[ignore = "slow"]
 fn traces_contain_the_messages_although_results_do_not() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "short", &[]);
@@ -59,6 +61,7 @@ fn traces_contain_the_messages_although_results_do_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_trace_for_perfetto_contains_the_messages_of_the_whole_run() {
     let folder = tempfile::tempdir().unwrap();
     let (result, file) = (result(folder.path(), "short", &[]), folder.path().join("trace"));
@@ -71,6 +74,7 @@ fn a_trace_for_perfetto_contains_the_messages_of_the_whole_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn objectives_are_exported_to_openslo_and_read_back() {
     let folder = tempfile::tempdir().unwrap();
     let with = result(folder.path(), "with", &[("[minimum]\nopen_in_fault = 5", SLO)]);
@@ -93,6 +97,7 @@ fn objectives_are_exported_to_openslo_and_read_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_export_explains_why() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "short", &[]);
@@ -103,6 +108,7 @@ fn a_failed_export_explains_why() {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow"]
 fn a_report_or_an_export_that_runs_out_of_memory_names_the_limit() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "short", &[]);

@@ -173,6 +173,7 @@ fn follow(text: &str, words: &[&str]) -> Ran {
 const FORMATS: [fn(&[Act]) -> String; 3] = [table, recorded, own];
 
 #[test]
+#[ignore = "slow"]
 fn each_format_gets_the_verdict_of_trying_every_order() {
     let all: Vec<Vec<Act>> = (0..60).map(random).collect();
     // Lines in the order of time would also order the equal times of different clients.
@@ -200,6 +201,7 @@ fn each_format_gets_the_verdict_of_trying_every_order() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_client_can_give_up_and_go_on_at_the_same_time() {
     let (gives_up, reads, later) = ("0,write,1,5,\n", "0,read,1,5,5\n", "0,read,1,5,9\n");
     // Another client goes on at that time, too.
@@ -215,6 +217,7 @@ fn a_client_can_give_up_and_go_on_at_the_same_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn following_gives_the_verdict_of_the_whole_check() {
     let sessions = ["--guarantee", "RYW", "--guarantee", "MW"];
     for (seeds, words) in [(0..3, &[][..]), (3..6, &sessions[..2]), (6..9, &sessions)] {
@@ -230,12 +233,14 @@ fn following_gives_the_verdict_of_the_whole_check() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn operations_of_one_instant_are_concurrent_in_a_table_without_an_order() {
     let rows = "process,f,value,start_ms,end_ms\n0,write,3,7,8\n0,read,,5,5\n0,write,1,5,5\n0,read,3,9,9\n";
     follow(rows, &[]).exits(0).prints("each gets a new process");
 }
 
 #[test]
+#[ignore = "slow"]
 fn session_guarantees_share_one_order_of_versions() {
     let text = own(&acts(&[(4, "write", 7), (4, "write", 8), (4, "read", 7)]));
     follow(&text, &["--guarantee", "RYW"]).exits(0).prints("valid");
@@ -245,6 +250,7 @@ fn session_guarantees_share_one_order_of_versions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pipe_that_stays_open_is_followed_to_its_first_anomaly() {
     let stale = acts(&[(0, "write", 1), (0, "write", 2), (1, "read", 1)]);
     for text in [recorded(&stale), events(&stale)] {
@@ -256,6 +262,7 @@ fn a_pipe_that_stays_open_is_followed_to_its_first_anomaly() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_line_that_is_still_written_makes_a_valid_history_unknown() {
     let fresh = acts(&[(0, "write", 1), (1, "read", 1), (1, "read", 1)]);
     for text in [recorded(&fresh), events(&fresh)] {
@@ -264,6 +271,7 @@ fn a_line_that_is_still_written_makes_a_valid_history_unknown() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_client_may_continue_after_a_timeout_in_the_own_format() {
     let mut history = acts(&[(0, "write", 1), (0, "write", 2), (0, "read", 2)]);
     history[1].is_ok = false;
@@ -273,6 +281,7 @@ fn a_client_may_continue_after_a_timeout_in_the_own_format() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_mistake_does_not_wait_for_the_end_of_a_pipe() {
     let text = events(&acts(&[(0, "write", 1)])) + "{\"event\":\"ok\",\"ns\":9,\"id\":7}\n";
     piped(&text, false, &REGISTER).exits(65).eprints("-:4:");
@@ -280,6 +289,7 @@ fn a_mistake_does_not_wait_for_the_end_of_a_pipe() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_long_history_gets_the_verdict_of_the_whole_check() {
     // With long keys, the text arrives in many chunks.
     let long = |acts: &[Act]| own(acts).replace("k0", &"k".repeat(1 << 16));

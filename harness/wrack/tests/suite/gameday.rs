@@ -43,7 +43,8 @@ fn json(path: &Path) -> serde_json::Value {
 }
 
 #[test]
-fn tier_ci_the_example_day_is_planned_run_and_written_up() {
+#[ignore = "slow"]
+fn the_example_day_is_planned_run_and_written_up() {
     let folder = tempfile::tempdir().unwrap();
     let example = "scenarios/gamedays/leaders-go-away.toml";
     let out = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
@@ -120,6 +121,7 @@ fn a_briefing_gives_symptoms_and_the_facilitator_has_the_answers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_built_in_briefing_names_a_scenario_a_variant_or_a_fault() {
     let folder = tempfile::tempdir().unwrap();
     let read = |path: PathBuf| std::fs::read_to_string(path).unwrap();
@@ -141,6 +143,7 @@ fn no_built_in_briefing_names_a_scenario_a_variant_or_a_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_check_that_is_not_as_expected_ends_the_day_before_anything_is_broken() {
     let folder = tempfile::tempdir().unwrap();
     let check = "[[check]]\ntitle = \"Enough happens\"\nscenario = \"vacuous.toml\"\n";
@@ -170,6 +173,7 @@ fn a_stop_condition_ends_the_day_and_skipped_steps_are_listed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_day_runs_on_the_selected_engine() {
     let folder = tempfile::tempdir().unwrap();
     let path = day(folder.path(), &step("calm", ""));
@@ -187,6 +191,7 @@ fn a_day_runs_on_the_selected_engine() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_signal_that_is_not_seen_is_not_as_expected() {
     let folder = tempfile::tempdir().unwrap();
     let signal = "[[step.signal]]\nanomaly = \"DUP\"\n[[step.signal]]\npeople = \"The team sees the alert.\"";
@@ -202,6 +207,7 @@ fn a_signal_that_is_not_seen_is_not_as_expected() {
 
 /// The run is short compared with the window of one hour, so only a budget of one millionth triggers the alert.
 #[test]
+#[ignore = "slow"]
 fn alerts_are_evaluated_for_broken_variants_too() {
     let folder = tempfile::tempdir().unwrap();
     let signal = "[[step.signal]]\nalert = \"page\"\nwithin = \"10s\"";
@@ -220,6 +226,7 @@ fn alerts_are_evaluated_for_broken_variants_too() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_changed_playlist_must_run_again_before_its_post_mortem() {
     let folder = tempfile::tempdir().unwrap();
     let path = day(folder.path(), &step("calm", ""));
@@ -230,6 +237,7 @@ fn a_changed_playlist_must_run_again_before_its_post_mortem() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn mistakes_are_located_in_the_playlist_and_in_its_scenarios() {
     let folder = tempfile::tempdir().unwrap();
     let path = day(folder.path(), &step("clam", ""));
@@ -248,6 +256,7 @@ fn day_again(path: &Path) -> PathBuf {
 }
 
 #[test]
+#[ignore = "slow"]
 fn running_a_folder_skips_its_playlists() {
     let folder = tempfile::tempdir().unwrap();
     let path = day(folder.path(), &step("calm", ""));
@@ -260,6 +269,7 @@ fn running_a_folder_skips_its_playlists() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_new_game_day_is_ready_to_run() {
     let folder = tempfile::tempdir().unwrap();
     let go = |words: &[&str]| run_in(&folder, words);
@@ -275,6 +285,7 @@ fn a_new_game_day_is_ready_to_run() {
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[test]
+#[ignore = "slow"]
 #[expect(
     clippy::disallowed_methods,
     reason = "reads the output of a running program, with a timeout"

@@ -190,6 +190,7 @@ fn a_baseline_survives_what_does_not_change_the_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 #[cfg(unix)]
 fn the_scripts_for_shards_end_in_the_gate_with_its_policy_baseline_and_reports() {
     let folder = tempfile::tempdir().unwrap();
@@ -250,6 +251,7 @@ fn a_variant_that_only_the_baseline_contains_exits_2() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_result_of_an_earlier_finding_leaves_the_output_folder() {
     let gated = Gated::bad();
     gated.gate(&[]).exits(1);

@@ -110,6 +110,7 @@ fn rates(name: &str, all: &[Runs]) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 #[expect(clippy::disallowed_methods, reason = "the variable selects scenarios; no run reads it")]
 fn other_seeds_seldom_fail_and_a_latency_that_is_a_fifth_worse_does() {
     let folder = tempfile::tempdir().unwrap();

@@ -63,6 +63,7 @@ fn values(timeout: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_result_has_the_hash_of_its_files_and_replays_without_them() {
     let folder = with_timeout(r#"file = "values.yaml", key = "api.payments.timeout""#);
     write(&folder, "tests/values.yaml", values("2s"));
@@ -79,6 +80,7 @@ fn a_result_has_the_hash_of_its_files_and_replays_without_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_format_has_values_and_keeps_its_secrets() {
     for (file, text, key) in [
         ("a.yaml", values("1500"), "api.payments.timeout"),
@@ -128,6 +130,7 @@ fn check_shares(folder: &TempDir, expected: &[(f64, f64)]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulated_percentiles_match_the_given_ones() {
     let folder = timed("{ p50 = '10ms', p99 = '80ms', p999 = '1s', max = '2s' }");
     // The odds rise from 1 to 99 while the time doubles three times.
@@ -138,6 +141,7 @@ fn simulated_percentiles_match_the_given_ones() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_histogram_is_the_sum_of_its_selected_series() {
     let mut text = "# TYPE db_seconds histogram\n".to_owned();
     for (labels, counts) in [
@@ -161,6 +165,7 @@ fn a_histogram_is_the_sum_of_its_selected_series() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_simulated_mean_matches_the_sum_of_a_histogram() {
     let with = |counts: [u32; 4], mean_ms: f64| {
         let folder = timed("{ file = 'm.txt', metric = 'db_seconds', labels.op = 'get' }");

@@ -45,6 +45,7 @@ fn block<'a>(page: &'a str, line: &str) -> &'a str {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_the_test_of_a_new_project_finds_its_bug_and_passes_once_it_is_fixed() {
     let folder = tempfile::tempdir().unwrap();
     let wrote = init_my_check(folder.path());
@@ -118,6 +119,7 @@ fn errors_name_missing_features(project: &Path) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_project_can_contain_the_configuration_of_a_ci_system() {
     let folder = tempfile::tempdir().unwrap();
     for (system, file) in [("github", ".github/workflows/wrack.yml"), ("gitlab", ".gitlab-ci.yml")]
@@ -135,6 +137,7 @@ fn a_project_can_contain_the_configuration_of_a_ci_system() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn existing_files_are_not_overwritten() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir(folder.path().join("full")).unwrap();

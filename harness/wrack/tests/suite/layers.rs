@@ -40,6 +40,7 @@ fn dependencies() -> BTreeMap<PathBuf, Vec<PathBuf>> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_crate_depends_on_a_higher_layer() {
     let layers = layers();
     let layer = |folder: &Path| {
@@ -57,6 +58,7 @@ fn no_crate_depends_on_a_higher_layer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn models_know_neither_faults_nor_checkers() {
     let models = root().join("models").canonicalize().unwrap();
     let mut used = dependencies();
@@ -69,6 +71,7 @@ fn models_know_neither_faults_nor_checkers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_life_of_a_run_names_functions_that_exist() {
     let page = pages_about_the_code();
     let mut functions = 0;
@@ -84,6 +87,7 @@ fn the_life_of_a_run_names_functions_that_exist() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_architecture_page_names_files_that_exist() {
     let page = pages_about_the_code();
     // A short path starts with the folder of a crate.
@@ -97,6 +101,7 @@ fn the_architecture_page_names_files_that_exist() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_dependency_makes_json_depend_on_the_order_or_precision_of_others() {
     let words = ["tree", "--offline", "-e", "features,normal", "-i", "serde_json", "--workspace"];
     let output = Command::new(env!("CARGO")).args(words).current_dir(root()).output().unwrap();
@@ -108,6 +113,7 @@ fn no_dependency_makes_json_depend_on_the_order_or_precision_of_others() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_default_build_contains_nothing_of_madsim() {
     let words = ["tree", "--offline", "-e", "normal,build", "--workspace", "--prefix", "none"];
     let output = Command::new(env!("CARGO")).args(words).current_dir(root()).output().unwrap();

@@ -26,7 +26,8 @@ fn test(folder: &Path, flags: &str) -> Ran {
 const VALID: &str = "valid: 1 seed, ";
 
 #[test]
-fn tier_ci_harmless_mistakes_are_shown_once_with_their_line() {
+#[ignore = "slow"]
+fn harmless_mistakes_are_shown_once_with_their_line() {
     let remarks = |defect: &str| {
         let folder = tempfile::tempdir().unwrap();
         let ran = test(folder.path(), &format!("-w echo --node-count 1 -- {defect}"));
@@ -48,6 +49,7 @@ fn tier_ci_harmless_mistakes_are_shown_once_with_their_line() {
 
 /// Programs that cannot take part, each with a reason that names the mistake.
 #[test]
+#[ignore = "slow"]
 fn programs_that_are_no_nodes_are_explained() {
     let folder = tempfile::tempdir().unwrap();
     let check = |command: &str, code: i32, expected: &str| {
@@ -71,7 +73,8 @@ fn programs_that_are_no_nodes_are_explained() {
 
 /// The clock stands still while a node works.
 #[test]
-fn tier_ci_a_slow_machine_does_not_change_the_verdict() {
+#[ignore = "slow"]
+fn a_slow_machine_does_not_change_the_verdict() {
     let folder = tempfile::tempdir().unwrap();
     let operations = |defect: &str| {
         let ran = test(folder.path(), &format!("-w g-set --node-count 1 --rate 20 -- {defect}"));
@@ -82,6 +85,7 @@ fn tier_ci_a_slow_machine_does_not_change_the_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_broadcast_is_stable_after_the_latency_of_its_messages() {
     let folder = tempfile::tempdir().unwrap();
     let ran = test(folder.path(), "-w broadcast --node-count 2 --latency 100");
@@ -91,6 +95,7 @@ fn a_broadcast_is_stable_after_the_latency_of_its_messages() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_messages_are_listed_as_they_arrived() {
     let folder = tempfile::tempdir().unwrap();
     test(folder.path(), "-w broadcast --node-count 2").exits(0);
@@ -109,6 +114,7 @@ fn all_messages_are_listed_as_they_arrived() {
 
 /// Otherwise all clients would soon ask the node that no fault affects.
 #[test]
+#[ignore = "slow"]
 fn a_client_stays_at_its_node_when_that_crashes() {
     let folder = tempfile::tempdir().unwrap();
     let flags = "-w echo --node-count 2 --nemesis crash --nemesis-interval 1";
@@ -130,7 +136,8 @@ fn a_client_stays_at_its_node_when_that_crashes() {
 
 /// A clock that jumps to the next message would end the run before they fire, and blame a node that repeats lost messages.
 #[test]
-fn tier_ci_timers_are_found_and_follow_virtual_time() {
+#[ignore = "slow"]
+fn timers_are_found_and_follow_virtual_time() {
     let history = |kind: &str, why: &str| {
         let folder = tempfile::tempdir().unwrap();
         test(folder.path(), &format!("-w echo --node-count 1 --time virtual -- {kind}"))
@@ -150,6 +157,7 @@ fn tier_ci_timers_are_found_and_follow_virtual_time() {
 
 /// Many people call their program `node`, as the runtime of JavaScript is called.
 #[test]
+#[ignore = "slow"]
 fn a_program_called_node_gets_its_own_arguments_only() {
     let folder = tempfile::tempdir().unwrap();
     let node = folder.path().join("node");
@@ -167,6 +175,7 @@ fn processes(word: &str) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 #[allow(clippy::disallowed_methods, reason = "time is real here")]
 fn no_program_survives_the_end_of_wrack() {
     let folder = tempfile::tempdir().unwrap();
@@ -204,7 +213,8 @@ fn no_program_survives_the_end_of_wrack() {
 }
 
 #[test]
-fn tier_ci_a_test_is_repeated_with_the_next_seed_until_it_fails() {
+#[ignore = "slow"]
+fn a_test_is_repeated_with_the_next_seed_until_it_fails() {
     let check = |defect: &str, code: i32, expected: &[&str]| {
         let folder = tempfile::tempdir().unwrap();
         let ran =
@@ -235,6 +245,7 @@ fn change(file: &Path, difference: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_each_step_of_the_page_works() {
     let page = fs::read_to_string(root().join("docs/start/maelstrom.md")).unwrap();
     let folder = tempfile::tempdir().unwrap();

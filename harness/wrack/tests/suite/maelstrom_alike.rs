@@ -70,7 +70,8 @@ fn as_before(scenario: String) -> String {
 }
 
 #[test]
-fn tier_ci_nodes_have_the_names_that_maelstrom_gives_them() {
+#[ignore = "slow"]
+fn nodes_have_the_names_that_maelstrom_gives_them() {
     let names = |run: &Run| run.messages("init")[0]["body"]["node_ids"].clone();
     let of_flags = |flags| names(&run("unique-ids", flags, "").passes());
     assert_eq!(of_flags(""), json!(["n1", "n2", "n3", "n4", "n5"]));
@@ -82,6 +83,7 @@ fn tier_ci_nodes_have_the_names_that_maelstrom_gives_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_node_that_takes_0_for_nothing_is_found() {
     run("broadcast", "--node-count 1", "drops-zero")
         .ends(1, "INVALID  no-lost-writes")
@@ -90,6 +92,7 @@ fn a_node_that_takes_0_for_nothing_is_found() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_log_may_refuse_commits_and_return_nothing_for_a_while() {
     let flags = "--node-count 1 --concurrency 2";
     run("kafka", flags, "hesitates").passes();
@@ -104,6 +107,7 @@ fn a_log_may_refuse_commits_and_return_nothing_for_a_while() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_poll_asks_for_several_logs() {
     let run = run("kafka", "--node-count 1", "mixes-logs").ends(1, "INVALID");
     run.again(as_before).ends(1, "invalid literal for int() with base 10: 'k");
@@ -111,6 +115,7 @@ fn a_poll_asks_for_several_logs() {
 
 /// `wrack shrink` writes polls in this form.
 #[test]
+#[ignore = "slow"]
 fn a_poll_is_an_explicit_operation_without_a_value() {
     let poll = r#"operation = [{ at = "1s", client = "client-1", function = "poll", key = "k4" }]"#;
     let run = run("kafka", "--node-count 1 --rate 0", "");
@@ -119,6 +124,7 @@ fn a_poll_is_an_explicit_operation_without_a_value() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn services_are_as_far_away_as_nodes() {
     let flags = "--node-count 2 --rate 5 --latency 100";
     // Some of these clients lose each race for more than five seconds.
@@ -130,6 +136,7 @@ fn services_are_as_far_away_as_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_service_answers_the_sender_that_a_request_names() {
     let run = run("lin-kv", "--node-count 2 --concurrency 2n", "").passes();
     assert!(run.messages("write").iter().any(|write| write["body"]["value"] == 0));
@@ -144,6 +151,7 @@ fn a_service_answers_the_sender_that_a_request_names() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn transactions_keep_to_the_flags_for_their_length_and_their_keys() {
     let flags = "--node-count 1 --rate 50 --max-txn-length 3 --key-count 2 --max-writes-per-key 10";
     let run = run("txn-rw-register", flags, "").passes();
@@ -164,6 +172,7 @@ fn transactions_keep_to_the_flags_for_their_length_and_their_keys() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_flag_has_an_effect_or_is_named() {
     let unused = [
         "--latency-dist uniform",

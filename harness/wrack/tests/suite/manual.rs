@@ -142,6 +142,7 @@ pub fn read_scenarios(names: &Catalogue) -> Vec<Result<Scenario, wrack_scenario:
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_galleries_are_those_of_the_catalogue() {
     let names = wrack_runner::Catalogue::builtin().names();
     let scenarios = scenarios(&names);
@@ -183,6 +184,7 @@ fn metric(info: &MetricInfo) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_metrics_are_those_of_the_catalogue() {
     let mut metrics = wrack_runner::Catalogue::builtin().names().metrics;
     metrics.sort_by_key(|info| info.name);
@@ -190,7 +192,8 @@ fn the_metrics_are_those_of_the_catalogue() {
     is_current("metrics.md", &format!("{METRICS}{rows}"));
 }
 
-const BLESS: &str = "WRACK_BLESS=1 cargo test -p wrack --test suite -- manual:: causes::";
+const BLESS: &str =
+    "WRACK_BLESS=1 cargo test -p wrack --test suite -- --include-ignored manual:: causes::";
 
 /// Compares a generated page with the manual, or writes it.
 fn is_current(file: &str, page: &str) {
@@ -227,6 +230,7 @@ fn leads_somewhere(page: &Path, link: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_link_leads_to_a_file_and_a_heading_and_the_index_has_each_page() {
     let manual = files(&root().join("docs"), "md");
     let mut pages =

@@ -66,6 +66,7 @@ fn check(text: &str, seeds: u64, code: i32) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drawn_objectives_give_the_same_exit_code_in_all_commands() {
     for code in [0, 1, 2] {
         for (text, _) in (0..).map(draw).filter(|(_, drawn)| *drawn == code).take(3) {
@@ -75,6 +76,7 @@ fn drawn_objectives_give_the_same_exit_code_in_all_commands() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_objective_that_some_seeds_cannot_judge_is_unknown_unless_the_share_allows_it() {
     // About 100 of the 200 operations read, and a quantile needs 100.
     let text = |share| {
@@ -87,6 +89,7 @@ fn an_objective_that_some_seeds_cannot_judge_is_unknown_unless_the_share_allows_
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_result_and_a_sweep_tell_which_of_two_limits_is_expected_to_be_missed() {
     let (folder, strict) = (tempfile::tempdir().unwrap(), "latency p99 of all (at most 1us)");
     let objectives = ["'latency'\nat_most = '10s'", "'latency'\nat_most = '1us'"];

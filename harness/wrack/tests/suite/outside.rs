@@ -140,7 +140,8 @@ fn assert_none(errors: impl IntoIterator<Item = String>) {
 }
 
 #[test]
-fn tier_ci_an_outage_of_every_design_shows_in_full() {
+#[ignore = "slow"]
+fn an_outage_of_every_design_shows_in_full() {
     let frozen = fault("pause", "target = { some = 'all' }");
     let client = "[client]\ntimeout = '2s'\nattempts = 1\n";
     let all = measure(
@@ -171,6 +172,7 @@ fn tier_ci_an_outage_of_every_design_shows_in_full() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_consumer_that_stops_shows_in_every_lag_of_its_design() {
     let designs = designs();
     let stopped = |(name, nodes, _): &(&str, &str, f64)| {
@@ -192,6 +194,7 @@ fn a_consumer_that_stops_shows_in_every_lag_of_its_design() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_consumer_that_never_starts_shows_in_every_lag_of_its_design() {
     let designs = designs();
     let wanted = ["cdc", "crdt", "flags", "fleet", "outbox", "projection", "replicas"];
@@ -448,6 +451,7 @@ fn other_cases() -> Vec<(String, Vec<Truth>)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_other_metric_has_the_value_that_its_scenario_implies() {
     let cases = other_cases();
     let all = measure(

@@ -73,6 +73,7 @@ fn run(rate: u32, fault: &str) -> Run {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_paused_worker_still_holds_its_job_and_a_crashed_one_does_not() {
     let with = |kind| {
         let fault = format!(
@@ -88,6 +89,7 @@ fn a_paused_worker_still_holds_its_job_and_a_crashed_one_does_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_reported_queue_meets_its_slos_only_below_the_capacity_of_its_workers() {
     let met = |rate| Vec::from_iter(run(rate, "").slos.iter().map(|slo| slo.met));
     assert_eq!(met(10), [Some(true); 2]);

@@ -91,19 +91,22 @@ fn follow(page: &str, least: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_commands_of_the_readme_print_what_it_shows() {
     follow(&page("README.md"), 4);
 }
 
 #[test]
-fn tier_ci_the_commands_of_the_first_tutorials_print_what_they_show() {
+#[ignore = "slow"]
+fn the_commands_of_the_first_tutorials_print_what_they_show() {
     follow(&page("docs/start/first-bug.md"), 4);
     follow(&page("docs/start/scenario.md"), 5);
     follow(&page("docs/start/architecture.md"), 4);
 }
 
 #[test]
-fn tier_ci_the_commands_for_comparisons_histories_and_game_days_print_what_their_pages_show() {
+#[ignore = "slow"]
+fn the_commands_for_comparisons_histories_and_game_days_print_what_their_pages_show() {
     follow(&page("docs/guides/comparisons.md"), 3);
     follow(&page("docs/start/history.md"), 3);
     follow(&page("docs/guides/game-days.md"), 3);
@@ -111,11 +114,13 @@ fn tier_ci_the_commands_for_comparisons_histories_and_game_days_print_what_their
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_the_commands_of_the_search_print_what_their_page_shows() {
     follow(&page("docs/guides/search-a-design.md"), 3);
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_each_command_works_with_usual_arguments() {
     follow(USUAL, 20);
 }
@@ -176,6 +181,7 @@ fn assert_shows(ran: &Ran, sample: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_readme_names_the_commands_that_other_tests_run() {
     let readme = page("README.md");
     for (command, _) in ELSEWHERE {
@@ -184,6 +190,7 @@ fn the_readme_names_the_commands_that_other_tests_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_readme_quotes_the_scenarios_that_it_runs() {
     let readme = page("README.md");
     let mut excerpts = blocks(&readme).into_iter().filter(|block| block.language == "toml");

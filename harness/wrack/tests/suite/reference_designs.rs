@@ -21,6 +21,7 @@ fn check(sections: &str, seeds: usize, assert: impl Fn(&Value)) {
 
 /// The owner renews its lease after a third of it, so a crash costs between two thirds of the lease and all of it.
 #[test]
+#[ignore = "slow"]
 fn a_crash_at_a_fixed_time_hits_every_part_of_the_renewal_cycle() {
     let sections = "design = { name = 'single-writer', lease = '3s' }
         workload = { name = 'register', rate = '20/s' }
@@ -37,6 +38,7 @@ fn a_crash_at_a_fixed_time_hits_every_part_of_the_renewal_cycle() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clients_return_to_a_follower_that_serves_stale_reads() {
     for load in ["", ", pace = 'closed'", ", sessions = 1"] {
         let sections = format!(
@@ -52,6 +54,7 @@ fn clients_return_to_a_follower_that_serves_stale_reads() {
 
 /// Only the crash of the leader causes an election.
 #[test]
+#[ignore = "slow"]
 fn the_first_leader_leads_with_every_kind_of_read() {
     for keys in ["reads = 'index'", "reads = 'lease'", "reads = 'lease', pre_vote = false"] {
         let sections = format!(
@@ -67,6 +70,7 @@ fn the_first_leader_leads_with_every_kind_of_read() {
 
 /// An early loss makes the replica reuse the numbers of all its updates, also for other keys.
 #[test]
+#[ignore = "slow"]
 fn whole_states_converge_after_a_replica_has_lost_its_disk() {
     for (keys, at, capacity) in [(1, "4s", "1us"), (30, "300ms", "1us"), (30, "4s", "1ms")] {
         let sections = format!(
@@ -82,6 +86,7 @@ fn whole_states_converge_after_a_replica_has_lost_its_disk() {
 
 /// In client-go, the deadline starts with the first attempt that fails. The last one starts 4 s later here.
 #[test]
+#[ignore = "slow"]
 fn a_lease_holder_keeps_trying_for_its_whole_renew_deadline() {
     for (outage, stays) in [("3900ms", true), ("7100ms", false)] {
         let sections = format!(

@@ -36,6 +36,7 @@ quiet = "1s"
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_settings_that_a_design_does_not_survive_are_located_errors() {
     let folder = tempfile::tempdir().unwrap();
     let ran =
@@ -51,6 +52,7 @@ fn client_settings_that_a_design_does_not_survive_are_located_errors() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_one_inconclusive_seed_does_not_fail_a_reference() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().to_str().unwrap();
@@ -62,6 +64,7 @@ fn tier_all_one_inconclusive_seed_does_not_fail_a_reference() {
 
 /// With a proposal for each request, retries would overload the one key of this seed beyond the deadline of liveness.
 #[test]
+#[ignore = "slow"]
 fn paxos_recovers_when_all_clients_use_one_key() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().to_str().unwrap();
@@ -69,6 +72,7 @@ fn paxos_recovers_when_all_clients_use_one_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn references_hold_with_other_clients_and_networks() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().to_str().unwrap();

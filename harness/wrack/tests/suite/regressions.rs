@@ -39,6 +39,7 @@ fn both_say([run, gate]: [Ran; 2], notice: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_variation_shows_the_expected_anomaly() {
     let ran = check("seed = 0\nrevision = 1", BLIND, true);
     for command in &ran {
@@ -48,13 +49,15 @@ fn a_variation_shows_the_expected_anomaly() {
 }
 
 #[test]
-fn tier_ci_a_variation_shows_that_the_bug_is_there_whatever_release_has_kept_it() {
+#[ignore = "slow"]
+fn a_variation_shows_that_the_bug_is_there_whatever_release_has_kept_it() {
     for heading in ["seed = 0", &format!("seed = 0\nrevision = {}", revision())] {
         both_say(check(heading, NOT_FIXED, false), "does, and runs in its place");
     }
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fixed_bug_passes_after_as_many_variations_as_its_rate_needs() {
     let kept = |failed| format!("seed = 0\nregression = {{ failed = {failed}, variations = 20 }}");
     let measured = "in 6 of 20 variations when it was kept, in 0 of 64 now";
@@ -66,6 +69,7 @@ fn a_fixed_bug_passes_after_as_many_variations_as_its_rate_needs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_regression_that_was_kept_under_other_rules_is_unknown_if_its_bug_does_not_show() {
     let folder = tempfile::tempdir().unwrap();
     for (kept, code) in [(23, 2), (24, 0)] {
@@ -79,6 +83,7 @@ fn a_regression_that_was_kept_under_other_rules_is_unknown_if_its_bug_does_not_s
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_seed_that_shows_its_anomaly_runs_alone() {
     for ran in check("seed = 3", BLIND, true) {
         assert!(!(ran.out + &ran.err).contains(VARIATION));
@@ -86,6 +91,7 @@ fn a_seed_that_shows_its_anomaly_runs_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_guarantee_that_is_not_checked_any_more_is_unknown() {
     let folder = tempfile::tempdir().unwrap();
     let kept = "seed = 0\nregression = { anomaly = 'CONS', failed = 20, variations = 20 }";
@@ -96,6 +102,7 @@ fn a_guarantee_that_is_not_checked_any_more_is_unknown() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn keep_looks_for_the_bug_in_at_most_max_runs_variations() {
     let folder = tempfile::tempdir().unwrap();
     write(&folder, "kept.toml", format!("seed = 0\n{SCENARIO}{FIXED}"));

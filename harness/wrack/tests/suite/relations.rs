@@ -133,6 +133,7 @@ fn is_better(one: &Slo, other: &Slo, case: &Case) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn figures_and_verdicts_follow_the_system_and_not_the_clients() {
     let catalogue = Catalogue::builtin();
     check_law(0..12, |number, folder| {

@@ -7,10 +7,11 @@ use crate::program::{inside, root, run, run_in};
 
 /// `scenarios/HASHES` contains the trace hash of every variant with seed 0. The hashes change if a change to the
 /// engine, a design or a scenario changes the events of a run. If that is intended, accept the new hashes with
-/// `WRACK_BLESS=1 cargo test -p wrack --test suite golden_trace_hash`. This also increments the revision that results contain.
+/// `WRACK_BLESS=1 cargo test -p wrack --test suite -- --include-ignored golden_trace_hash`. This also increments the revision that results contain.
 ///
 /// `ci/test.sh --ci` runs more seeds through the gate.
 #[test]
+#[ignore = "slow"]
 fn every_variant_is_as_expected_and_has_its_golden_trace_hash() {
     let hashes = hashes_of(&[&inside(root(), "scenarios")]);
     let paths =
@@ -75,6 +76,7 @@ fn has_changed_runs(before: &str, now: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_new_scenario_does_not_increment_the_revision() {
     assert!(!has_changed_runs("1 a x\n2 a y\n", "1 a x\n3 b x\n"));
     assert!(has_changed_runs("1 a x\n2 a y\n", "1 a x\n3 a y\n"));
@@ -82,7 +84,8 @@ fn a_new_scenario_does_not_increment_the_revision() {
 
 /// `ci/test.sh --all` compares the whole scoreboard with `docs/reference/generated/scoreboard.md`.
 #[test]
-fn tier_ci_the_scoreboard_shows_which_broken_variants_are_detected() {
+#[ignore = "slow"]
+fn the_scoreboard_shows_which_broken_variants_are_detected() {
     let words = ["scoreboard", "single-writer", "--seeds", "0..2", "--format"];
     let json = run(&[&words[..], &["json"]].concat()).json();
     let scores = json["variants"].as_array().unwrap();
@@ -101,6 +104,7 @@ fn tier_ci_the_scoreboard_shows_which_broken_variants_are_detected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unaided_searches_begin_at_the_first_seed() {
     let words = ["scoreboard", "sessions", "--unaided", "--searches", "1"];
     let json = run(&[&words[..], &["--seeds", "7000..7001", "--format", "json"]].concat()).json();

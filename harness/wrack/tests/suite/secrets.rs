@@ -62,6 +62,7 @@ pub fn search(folder: &Path, seen: &mut usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn secrets_are_in_no_report_trace_history_or_output() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("out");
@@ -109,6 +110,7 @@ fn secrets_are_in_no_report_trace_history_or_output() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_error_message_does_not_contain_a_secret_beside_the_error() {
     let folder = tempfile::tempdir().unwrap();
 

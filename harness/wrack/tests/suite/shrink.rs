@@ -63,37 +63,44 @@ fn check(scenario: &str, variant: &str, code: &str, seed: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_story_of_a_stale_read_is_a_write_and_a_read() {
     check("raft/leader-isolated", "stale_local_read", "LIN", 2);
 }
 
 #[test]
-fn tier_ci_the_story_of_a_split_brain_is_one_pause() {
+#[ignore = "slow"]
+fn the_story_of_a_split_brain_is_one_pause() {
     check("single-writer/lease-expires-in-a-pause", "no_fencing", "SPLIT", 3);
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_story_of_a_lost_message_is_one_that_was_marked_too_soon() {
     check("outbox/bus-outage", "mark_before_publish", "MISS", 0);
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_story_of_a_stale_cache_needs_no_fault() {
     check("cache/deploy-serves-stale", "no_invalidation", "STALE", 0);
 }
 
 #[test]
-fn tier_ci_the_story_of_half_a_transfer_is_a_transfer() {
+#[ignore = "slow"]
+fn the_story_of_half_a_transfer_is_a_transfer() {
     check("two-phase-commit/coordinator-dies", "heuristic_abort", "ATOM", 0);
 }
 
 #[test]
-fn tier_ci_the_story_of_a_write_skew_is_one_of_transactions() {
+#[ignore = "slow"]
+fn the_story_of_a_write_skew_is_one_of_transactions() {
     check("snapshot-store/gateways-pause-before-they-commit", "write_skew", "SER", 0);
 }
 
 #[test]
-fn tier_ci_with_max_runs_the_output_does_not_depend_on_the_number_of_jobs() {
+#[ignore = "slow"]
+fn with_max_runs_the_output_does_not_depend_on_the_number_of_jobs() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "outbox/bus-outage", "mark_before_publish", 0);
     let text = |jobs: &str, runs: &str| {
@@ -110,6 +117,7 @@ fn tier_ci_with_max_runs_the_output_does_not_depend_on_the_number_of_jobs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_anomaly_that_is_not_reproduced_is_not_written() {
     let folder = tempfile::tempdir().unwrap();
     let result = short_results(folder.path(), "short", &[], &[]).join("0");
@@ -131,6 +139,7 @@ fn an_anomaly_that_is_not_reproduced_is_not_written() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_result_is_repeated_with_its_own_copy_of_the_scenario() {
     let folder = tempfile::tempdir().unwrap();
     let result = short_results(folder.path(), "short", &[], &[]).join("0");
@@ -148,6 +157,7 @@ fn a_result_is_repeated_with_its_own_copy_of_the_scenario() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_a_regression_repeats_the_original_run() {
     let folder = tempfile::tempdir().unwrap();
     let (scenario, variant) = ("raft/rolling-crashes", "vote_volatile");
@@ -186,7 +196,8 @@ fn tier_all_a_regression_repeats_the_original_run() {
 }
 
 #[test]
-fn tier_ci_parallel_keep_commands_write_separate_files() {
+#[ignore = "slow"]
+fn parallel_keep_commands_write_separate_files() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "raft/leader-isolated", "stale_local_read", 0);
     let out = folder.path().join("regressions");
@@ -217,16 +228,19 @@ fn is_kept(scenario: &str, variant: &str, code: &str) {
 }
 
 #[test]
-fn tier_ci_a_run_with_an_objective_for_leadership_can_be_kept() {
+#[ignore = "slow"]
+fn a_run_with_an_objective_for_leadership_can_be_kept() {
     is_kept("single-writer/lease-expires-in-a-pause", "no_fencing", "SPLIT");
 }
 
 #[test]
-fn tier_ci_a_run_with_pending_operations_at_its_end_can_be_kept() {
+#[ignore = "slow"]
+fn a_run_with_pending_operations_at_its_end_can_be_kept() {
     is_kept("two-phase-commit/coordinator-dies", "volatile_coordinator", "BLOCK");
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_story_of_a_delayed_duplicate_contains_its_arrival() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "ledger/late-duplicate", "short_key_ttl", 0);
@@ -236,7 +250,8 @@ fn the_story_of_a_delayed_duplicate_contains_its_arrival() {
 }
 
 #[test]
-fn tier_ci_a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
+#[ignore = "slow"]
+fn a_replay_shows_the_steps_around_the_anomaly_and_is_reproducible() {
     let folder = tempfile::tempdir().unwrap();
     let result = result(folder.path(), "raft/leader-isolated", "stale_local_read", 0);
     let result = result.to_str().unwrap();

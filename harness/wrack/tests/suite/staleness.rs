@@ -8,6 +8,7 @@ use crate::program::{run, write};
 wrack_cases::tests!("staleness.cases");
 
 #[test]
+#[ignore = "slow"]
 fn a_report_of_etcd_is_judged_with_its_leases_and_watches() {
     let folder = tempfile::tempdir().unwrap();
     let operation = |input: &str, output: &str, revision: u32| {

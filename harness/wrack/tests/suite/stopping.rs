@@ -73,6 +73,7 @@ fn json(path: &Path) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn interrupted_commands_give_no_verdict() {
     let commands = [
         "gate two.toml --seeds 0..1000000 --out out --write-baseline out/baseline.json",
@@ -92,6 +93,7 @@ fn interrupted_commands_give_no_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_interrupted_run_keeps_its_results_and_names_the_missing_seeds() {
     let folder = tempfile::tempdir().unwrap();
     let words = "run two.toml --variant all --seeds 0..1000000 --keep all --out .";
@@ -110,6 +112,7 @@ fn an_interrupted_run_keeps_its_results_and_names_the_missing_seeds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_interrupted_game_day_reports_the_steps_that_ran() {
     let folder = tempfile::tempdir().unwrap();
     interrupt(
@@ -125,6 +128,7 @@ fn an_interrupted_game_day_reports_the_steps_that_ran() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_time_limit_ends_a_guided_sweep_and_a_reduction() {
     let folder = tempfile::tempdir().unwrap();
     let run = |words| ran(command(folder.path(), words).output().unwrap());

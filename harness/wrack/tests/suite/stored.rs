@@ -235,7 +235,8 @@ fn baselines_are_read_without_losing_a_value() {
 }
 
 #[test]
-fn tier_ci_a_slower_system_does_not_pass_against_the_baseline_of_any_release() {
+#[ignore = "slow"]
+fn a_slower_system_does_not_pass_against_the_baseline_of_any_release() {
     for (name, scenario, latency) in BASELINES {
         let slower = "--set network.client_latency=40ms";
         let line = format!("gate {scenario} --baseline base.json --jobs 1 {slower}");
@@ -244,7 +245,8 @@ fn tier_ci_a_slower_system_does_not_pass_against_the_baseline_of_any_release() {
 }
 
 #[test]
-fn tier_ci_regressions_still_show_their_bugs() {
+#[ignore = "slow"]
+fn regressions_still_show_their_bugs() {
     for (name, file, variant, code) in [
         (FIRST, "scenarios/regressions/001-relay-down.toml", "dual_write", "MISS"),
         (FIRST, "shrunk/leader-isolated-stale_local_read.toml", "stale_local_read", "LIN"),
@@ -281,7 +283,8 @@ fn regressions_of_real_programs_are_read() {
 }
 
 #[test]
-fn tier_ci_sessions_continue_with_their_moves() {
+#[ignore = "slow"]
+fn sessions_continue_with_their_moves() {
     for (name, day, words) in [
         ("0.4.0", "day.toml", "| 17.0 s | Deploy the release with an outbox |"),
         ("0.5.0", "broker-day.toml", "| 35.0 s | Stop broker |"),

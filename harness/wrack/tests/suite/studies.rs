@@ -51,6 +51,7 @@ impl Study {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_the_crdt_serves_both_sides_of_a_partition_and_it_is_not_linearizable() {
     let study = Study::sweep("designs", 3, &[]);
     assert_eq!(study.meeting_everything(), json!([["raft", "peers"]]));
@@ -66,6 +67,7 @@ fn only_the_crdt_serves_both_sides_of_a_partition_and_it_is_not_linearizable() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_owners_begin_where_the_drift_exceeds_the_guard_and_fencing_makes_them_harmless() {
     let study = Study::sweep("lease", 3, &["design.lease=1s,2s,4s"]);
     assert_eq!(study.meeting_everything(), json!([["quartz", "2s"], ["slow-10", "2s"]]));
@@ -84,6 +86,7 @@ fn two_owners_begin_where_the_drift_exceeds_the_guard_and_fencing_makes_them_har
 }
 
 #[test]
+#[ignore = "slow"]
 fn few_slow_retries_serve_more_than_many_fast_ones_and_add_less_load() {
     let study = Study::sweep("retries", 3, &["client.backoff=20ms,400ms,5s"]);
     assert_eq!(study.meeting_everything(), json!([["4", "400ms"], ["6", "400ms"]]));
@@ -92,6 +95,7 @@ fn few_slow_retries_serve_more_than_many_fast_ones_and_add_less_load() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_lag_is_about_one_poll_while_a_batch_holds_the_orders_of_one_cycle() {
     let study = Study::sweep("outbox", 3, &["design.poll=50ms,100ms,200ms"]);
     for (poll, poll_ms) in [("50ms", 50.0), ("100ms", 100.0), ("200ms", 200.0)] {
@@ -115,6 +119,7 @@ fn assert_agrees(difference: f64, error: f64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn availability_under_loss_is_that_of_independent_attempts() {
     let loss = r#"fault=[{ kind = "loss", messages = "requests", share = "50%", at = "0s" }]"#;
     let settings = [loss, "client.backoff=20ms", "workload.operations=1000", "phases.faults=25s"];
@@ -127,6 +132,7 @@ fn availability_under_loss_is_that_of_independent_attempts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_median_lag_is_half_a_cycle_and_the_way_to_the_consumer() {
     let study = Study::sweep("outbox", FORMULA_SEEDS, &["design.batch=100", "slo.0.quantile=p50"]);
     let (message_ms, sync_ms) = (3.0, 2.5);

@@ -54,6 +54,7 @@ fn faults(scenario: &str, seed: &str, out: &Path) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_branch_repeats_the_run_until_its_moment_and_draws_new_faults() {
     let folder = tempfile::tempdir().unwrap();
     let (scenario, out) = (written(folder.path(), ""), folder.path().join("out"));
@@ -76,7 +77,8 @@ fn a_branch_repeats_the_run_until_its_moment_and_draws_new_faults() {
 
 /// The first run of the general search that shows the bug, when it became likely, and the sweep in plain words.
 #[test]
-fn tier_ci_a_design_is_searched_without_a_scenario() {
+#[ignore = "slow"]
+fn a_design_is_searched_without_a_scenario() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("out");
     let sweep = |variant: &str, out: &Path| {
@@ -104,6 +106,7 @@ fn tier_ci_a_design_is_searched_without_a_scenario() {
 
 /// Responses take 300 ms, so only clients that wait for longer get them.
 #[test]
+#[ignore = "slow"]
 fn patient_clients_wait_longer_than_the_others() {
     let folder = tempfile::tempdir().unwrap();
     let slow = "[network]\nclient_latency = \"150ms\"\n\n\
@@ -126,6 +129,7 @@ fn patient_clients_wait_longer_than_the_others() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_without_a_required_situation_is_unknown() {
     let folder = tempfile::tempdir().unwrap();
     let sweep = |seeds: &str, out: &str, reach: &str| {
@@ -148,6 +152,7 @@ fn a_sweep_without_a_required_situation_is_unknown() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failure_of_a_swarm_is_reduced_to_a_scenario_without_a_swarm() {
     let folder = tempfile::tempdir().unwrap();
     let (scenario, out) = (written(folder.path(), ""), folder.path().join("out"));
@@ -173,7 +178,8 @@ fn a_failure_of_a_swarm_is_reduced_to_a_scenario_without_a_swarm() {
 }
 
 #[test]
-fn tier_ci_a_guided_sweep_does_not_depend_on_the_number_of_jobs_and_can_be_resumed() {
+#[ignore = "slow"]
+fn a_guided_sweep_does_not_depend_on_the_number_of_jobs_and_can_be_resumed() {
     let folder = tempfile::tempdir().unwrap();
     let scenario = written(folder.path(), "");
     let sweep = |out: &Path, jobs: &str, more: &[&str]| {
@@ -224,6 +230,7 @@ const RARE: &[(&str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "slow"]
 fn the_general_search_reaches_the_situations_of_a_design() {
     let names = wrack_runner::Catalogue::builtin().names();
     let count = if std::env::var_os("WRACK_ALL_CASES").is_some() { usize::MAX } else { 1 };

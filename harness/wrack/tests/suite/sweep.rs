@@ -33,7 +33,8 @@ fn bytes(folder: &Path) -> [String; 2] {
 }
 
 #[test]
-fn tier_ci_merged_shards_equal_the_whole_sweep() {
+#[ignore = "slow"]
+fn merged_shards_equal_the_whole_sweep() {
     let folder = tempfile::tempdir().unwrap();
     let place = |name: &str| folder.path().join(name);
     let ran = sweep(&place("whole"), "0..14", &[]);
@@ -67,6 +68,7 @@ fn tier_ci_merged_shards_equal_the_whole_sweep() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_finding_is_gone_only_if_enough_seeds_lack_it() {
     let folder = tempfile::tempdir().unwrap();
     let scenario = scenario(folder.path());
@@ -111,6 +113,7 @@ fn start(folder: &Path, seeds: &str, out: &Path) -> Child {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_interrupted_sweep_reports_missing_seeds_and_how_to_continue() {
     let folder = tempfile::tempdir().unwrap();
     for signal in ["-INT", "-TERM"] {
@@ -128,6 +131,7 @@ fn an_interrupted_sweep_reports_missing_seeds_and_how_to_continue() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_fails_if_its_folder_is_deleted() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("deleted");
@@ -138,7 +142,8 @@ fn a_sweep_fails_if_its_folder_is_deleted() {
 }
 
 #[test]
-fn tier_ci_a_killed_sweep_can_be_resumed() {
+#[ignore = "slow"]
+fn a_killed_sweep_can_be_resumed() {
     let folder = tempfile::tempdir().unwrap();
     let (whole, killed) = (folder.path().join("whole"), folder.path().join("killed"));
     sweep(&whole, "0..200", &[]);
@@ -158,6 +163,7 @@ fn tier_ci_a_killed_sweep_can_be_resumed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_group_runs_before_the_time_limit_ends_a_sweep() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("limited");
@@ -178,7 +184,8 @@ fn every_group_runs_before_the_time_limit_ends_a_sweep() {
 }
 
 #[test]
-fn tier_ci_only_an_unexpected_anomaly_is_a_finding() {
+#[ignore = "slow"]
+fn only_an_unexpected_anomaly_is_a_finding() {
     let folder = tempfile::tempdir().unwrap();
     assert_eq!(sweep(&folder.path().join("expected"), "0..3", &["--until-found"]).exits(0).err, "");
     let out = folder.path().join("unexpected");
@@ -191,7 +198,8 @@ fn tier_ci_only_an_unexpected_anomaly_is_a_finding() {
 }
 
 #[test]
-fn tier_ci_a_sweep_that_stops_early_finds_the_same_and_stores_complete_runs() {
+#[ignore = "slow"]
+fn a_sweep_that_stops_early_finds_the_same_and_stores_complete_runs() {
     let folder = tempfile::tempdir().unwrap();
     let (whole, early) = (folder.path().join("whole"), folder.path().join("early"));
     let scenario = "scenarios/raft/leader-isolated.toml";

@@ -197,6 +197,7 @@ fn check_result(folder: &Path) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_service_is_valid_without_its_bug_and_invalid_with_it() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -253,6 +254,7 @@ impl Drop for Started {
 }
 
 #[test]
+#[ignore = "slow"]
 fn proxies_cut_off_a_member_that_runs_already() {
     let (page, folder) = (page(), tempfile::tempdir().unwrap());
     let path = folder.path();
@@ -275,6 +277,7 @@ fn proxies_cut_off_a_member_that_runs_already() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn without_isolated_hosts_proxies_cut_off_a_member() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path();
@@ -303,7 +306,8 @@ fn cut_leader_off(system: &str, options: &[&str]) -> Ran {
 }
 
 #[test]
-fn tier_ci_redis_lacks_orders_after_a_dual_write_and_has_all_of_an_outbox() {
+#[ignore = "slow"]
+fn redis_lacks_orders_after_a_dual_write_and_has_all_of_an_outbox() {
     if lacks(&[Need::Namespaces, Need::PostgreSql, Need::Redis]) {
         return;
     }
@@ -320,14 +324,16 @@ fn check_etcd(options: &[&str]) {
 }
 
 #[test]
-fn tier_ci_etcd_keeps_its_promise_on_isolated_hosts() {
+#[ignore = "slow"]
+fn etcd_keeps_its_promise_on_isolated_hosts() {
     if !lacks(&[Need::Namespaces, Need::Etcd]) {
         check_etcd(&[]);
     }
 }
 
 #[test]
-fn tier_ci_etcd_keeps_its_promise_behind_proxies() {
+#[ignore = "slow"]
+fn etcd_keeps_its_promise_behind_proxies() {
     if !lacks(&[Need::Etcd]) {
         check_etcd(&["--no-isolation"]);
     }
@@ -335,7 +341,8 @@ fn tier_ci_etcd_keeps_its_promise_behind_proxies() {
 
 /// Whether Sentinel replaces the primary within the short partition is open, and with that the verdict.
 #[test]
-fn tier_ci_the_primary_of_redis_with_sentinel_is_found_and_cut_off() {
+#[ignore = "slow"]
+fn the_primary_of_redis_with_sentinel_is_found_and_cut_off() {
     if lacks(&[Need::Namespaces, Need::Redis, Need::Sentinel]) {
         return;
     }
@@ -345,7 +352,8 @@ fn tier_ci_the_primary_of_redis_with_sentinel_is_found_and_cut_off() {
 }
 
 #[test]
-fn tier_ci_other_commands_run_a_system_in_the_place_of_a_design() {
+#[ignore = "slow"]
+fn other_commands_run_a_system_in_the_place_of_a_design() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -389,6 +397,7 @@ scenario = "short.toml"
 /// During a read of the fixed example, a newer entry reaches only the member that reads. Later reads of other members
 /// would not find it.
 #[test]
+#[ignore = "slow"]
 fn the_example_returns_only_what_a_majority_stores() {
     const READ: &str = r#"
 import sys
@@ -409,6 +418,7 @@ print(read("key")[2])
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_member_that_ends_at_its_start_ends_the_run() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -492,6 +502,7 @@ write = { request = "PUT /{key}" }
 }
 
 #[test]
+#[ignore = "slow"]
 fn nothing_is_left_of_an_interrupted_run() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -505,7 +516,8 @@ fn nothing_is_left_of_an_interrupted_run() {
 
 /// Only some pauses meet the holder of the lock, so the verdict of a single run is open.
 #[test]
-fn tier_ci_members_of_a_running_system_pause_in_place_of_a_failpoint() {
+#[ignore = "slow"]
+fn members_of_a_running_system_pause_in_place_of_a_failpoint() {
     if lacks(&[Need::Namespaces, Need::Redis]) {
         return;
     }
@@ -517,6 +529,7 @@ fn tier_ci_members_of_a_running_system_pause_in_place_of_a_failpoint() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn systems_that_come_with_wrack_are_listed() {
     let ran = run(wrack(), &["list", "systems"]);
     assert!(ran.out.contains("\netcd  "), "{}", ran.out);
@@ -524,6 +537,7 @@ fn systems_that_come_with_wrack_are_listed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_a_running_system_cannot_have_is_refused() {
     if lacks(&[Need::Namespaces]) {
         return;

@@ -100,6 +100,7 @@ fn check(variant: &str, missing: Verdict, duplicate: Verdict) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn effects_at_two_kinds_of_nodes_are_unknown_whether_or_not_mails_are_lost() {
     for variant in ["reference", "loses_all", "loses_one", "loses_the_rest", "own_mailer"] {
         check(variant, Unknown, Unknown);
@@ -107,11 +108,13 @@ fn effects_at_two_kinds_of_nodes_are_unknown_whether_or_not_mails_are_lost() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_mail_that_is_repeated_is_still_a_duplicate() {
     check("repeats", Unknown, Invalid);
 }
 
 #[test]
+#[ignore = "slow"]
 fn queued_commits_let_the_checkers_decide() {
     check("queued", Valid, Valid);
     check("queued_loses_one", Invalid, Valid);

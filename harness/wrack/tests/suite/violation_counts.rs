@@ -32,6 +32,7 @@ data = "set"
 "#;
 
 #[test]
+#[ignore = "slow"]
 fn the_terminal_the_report_json_and_the_gate_count_the_violations_of_all_promises() {
     let folder = tempfile::tempdir().unwrap();
     write(&folder, "shop.toml", SHOP);
@@ -52,6 +53,7 @@ fn the_terminal_the_report_json_and_the_gate_count_the_violations_of_all_promise
 
 /// A history repeats one anomaly, on one key or on many. Its count is the number of repetitions.
 #[test]
+#[ignore = "slow"]
 fn the_count_is_the_number_of_planted_violations() {
     const COUNT: usize = 27;
     // `N` is the number of the repetition.
@@ -89,6 +91,7 @@ fn the_count_is_the_number_of_planted_violations() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn counts_of_several_parts_are_shown_as_sums() {
     let folder = tempfile::tempdir().unwrap();
     let shop = "workload = { rate = '20/s', operations = 150 }

@@ -17,6 +17,7 @@ fn check(scenario: &str, says: &[&str], never_says: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_orphan_of_a_parallel_call_shows_the_call_that_failed() {
     let scenario = "
         workload = { rate = '30/s', keys = 500, mix = { book = 1 } }

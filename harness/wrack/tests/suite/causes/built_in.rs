@@ -23,6 +23,7 @@ const ROWS: [Row; 5] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn each_variant_has_its_finding_and_blames_the_node_with_the_bug() {
     let catalogue = Catalogue::builtin();
     let names = catalogue.names();
@@ -57,6 +58,7 @@ fn failures(design: &str, variant: &str, seeds: Range<u64>) -> Vec<Failure> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_counter_that_is_too_low_is_not_blamed_on_a_duplicate() {
     for failure in failures("event-sourcing", "early_serve", 53_000..53_010) {
         assert!(!finds!(Finding::Duplicated { .. })(&failure), "{}", failure.description);
@@ -64,6 +66,7 @@ fn a_counter_that_is_too_low_is_not_blamed_on_a_duplicate() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn neither_node_is_blamed_for_two_snapshots_that_differ() {
     let mut failures = failures("raft", "snapshot_without_sessions", 53_028..53_040);
     failures.retain(finds!(Finding::Contradicted { fact: Fact::Compacted { .. }, .. }));
@@ -75,6 +78,7 @@ fn neither_node_is_blamed_for_two_snapshots_that_differ() {
 
 /// The law: a copy is said to be behind only if the change reached it after its answer.
 #[test]
+#[ignore = "slow"]
 fn a_copy_that_received_the_change_in_time_is_not_behind() {
     let variants = [("quorum", "r1w1"), ("regions", "two_homes")];
     let all = variants
@@ -95,6 +99,7 @@ fn a_copy_that_received_the_change_in_time_is_not_behind() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_writer_is_not_blamed_for_a_race_if_its_store_refuses_other_outdated_writes() {
     let mut failures = failures("optimistic-lock", "check_then_write", 70_000..70_003);
     failures.retain(finds!(Finding::BlindWrite { .. }));

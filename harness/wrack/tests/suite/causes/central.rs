@@ -48,6 +48,7 @@ const ROWS: [Row; 30] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn every_broken_variant_of_a_central_design_has_a_row() {
     let listed = BTreeSet::from_iter(ROWS.map(|(design, variant, ..)| (design, variant)));
     let names = Catalogue::builtin().names();
@@ -59,7 +60,8 @@ fn every_broken_variant_of_a_central_design_has_a_row() {
 }
 
 #[test]
-fn tier_ci_each_central_variant_has_its_finding_and_blames_the_node_with_the_bug() {
+#[ignore = "slow"]
+fn each_central_variant_has_its_finding_and_blames_the_node_with_the_bug() {
     let catalogue = Catalogue::builtin();
     let all = scenarios(&catalogue.names());
     let wrong = parallel::map(&ROWS, |(design, variant, faulty, is_expected)| {

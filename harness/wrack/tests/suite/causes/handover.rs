@@ -89,6 +89,7 @@ async fn store(node: &Node, Rules { variant, .. }: Rules) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_owner_that_gets_an_old_copy_has_loaded_it_without_the_change() {
     let scenario = "design.name = 'handover'
         workload = { name = 'register', rate = '20/s', clients = 1, keys = 4, mix = { read = 1, write = 1 } }

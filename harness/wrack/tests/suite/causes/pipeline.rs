@@ -203,6 +203,7 @@ fn scenario(fault: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_relay_that_confirms_a_failed_sync_ignored_a_disk_error() {
     let scenario = scenario("kind = 'disk-error', target = 'relay', share = '50%'");
     let expected = finds!(Finding::IgnoredDiskError { has_confirmed: true, .. });
@@ -210,12 +211,14 @@ fn a_relay_that_confirms_a_failed_sync_ignored_a_disk_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_order_that_a_relay_confirms_without_a_sync_is_not_durable() {
     let expected = finds!(Finding::NotDurable { was_written: true, .. });
     check::<Pipeline>(&scenario(CRASH), "no_sync", "relay", expected);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_relay_that_gives_up_is_blamed_at_its_timeout() {
     let expected = finds!(Finding::NotRetried { .. });
     let failures = check::<Pipeline>(&scenario(LOSS), "gives_up", "relay", expected);
@@ -227,22 +230,26 @@ fn a_relay_that_gives_up_is_blamed_at_its_timeout() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_relay_that_ignores_its_queue_after_a_restart_has_not_resumed() {
     check::<Pipeline>(&scenario(CRASH), "no_resume", "relay", finds!(Finding::NotResumed { .. }));
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_source_that_reports_a_failure_and_keeps_the_order_has_failed_too_soon() {
     let scenario = scenario("kind = 'slow-disk', target = 'source'");
     check::<Pipeline>(&scenario, "fails_if_slow", "source", finds!(Finding::FailedTooSoon { .. }));
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_request_with_a_new_idempotency_key_has_a_new_token() {
     check::<Pipeline>(&scenario(LOSS), "new_key", "relay", finds!(Finding::NewToken { .. }));
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_request_whose_numbers_are_computed_again_has_no_new_token() {
     let expected = finds!(Finding::Duplicated { .. });
     for failure in check::<Pipeline>(&scenario(LOSS), "no_dedupe", "sink", expected) {
@@ -252,6 +259,7 @@ fn a_request_whose_numbers_are_computed_again_has_no_new_token() {
 
 /// The law: if hardly any order takes effect, there is no usual way to compare with. The steps still lead to the faulty node.
 #[test]
+#[ignore = "slow"]
 fn an_order_that_matches_no_pattern_is_followed_hop_by_hop_to_its_last_node() {
     let stopped: fn(&Failure) -> bool = finds!(Finding::Stopped { node: 1, next: 2, .. });
     let reached = |failure: &Failure| matches!(&failure.slice.finding, Some(Finding::Reached { nodes, .. }) if *nodes == [0, 1, 2]);
@@ -282,6 +290,7 @@ fn cause_of(variant: &str, fault: &str) -> Cause {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_cause_in_a_design_of_a_user_names_a_node_and_highlights_no_step() {
     let found = cause_of("no_sync", CRASH);
     assert!(found.diagram.rows.iter().all(|row| row.tone != Tone::Mistake), "{:?}", found.diagram);
@@ -291,6 +300,7 @@ fn the_cause_in_a_design_of_a_user_names_a_node_and_highlights_no_step() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_crash_is_not_the_cause_of_a_loss_that_also_happens_without_it() {
     // The trace alone shows an order that was confirmed before its sync, and then a crash.
     check::<Pipeline>(&scenario(CRASH), "discards", "relay", finds!(Finding::NotDurable { .. }));
@@ -299,6 +309,7 @@ fn a_crash_is_not_the_cause_of_a_loss_that_also_happens_without_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_step_shows_the_numbers_in_its_message_if_no_step_is_blamed() {
     let account = cause::in_lines(&cause_of("stops_applying", LOSS).account);
     let step = account.lines().find(|line| line.contains("sink received Execute for add("));

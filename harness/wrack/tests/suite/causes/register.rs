@@ -136,18 +136,21 @@ fn scenario(elects: bool, fault: &str) -> String {
 const LOSS: &str = "kind = 'loss', messages = 'peers', share = '40%'";
 
 #[test]
+#[ignore = "slow"]
 fn a_write_that_only_its_coordinator_has_lacks_a_quorum() {
     let expected = finds!(Finding::NoQuorum { supporters: 1, members: 3, .. });
     check::<Register>(&scenario(false, LOSS), "writes_alone", "n1", expected);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_write_that_no_member_stores_is_acknowledged_in_vain() {
     let scenario = scenario(false, "kind = 'disk-error', target = 'n1', share = '30%'");
     check::<Register>(&scenario, "hides_error", "n1", finds!(Finding::AcknowledgedInVain { .. }));
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_leader_without_votes_is_elected_by_too_few() {
     let expected = finds!(Finding::ElectedByTooFew { votes: 1, members: 3, .. });
     check::<Register>(&scenario(true, LOSS), "needs_no_vote", "n1", expected);

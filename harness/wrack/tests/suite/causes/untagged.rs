@@ -166,6 +166,7 @@ fn check_answers(failure: &Failure) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sum_that_is_too_high_leads_to_the_retry_and_not_to_the_last_node_that_was_called() {
     let scenario = scenario("counter", "increment", 20);
     let expected =
@@ -175,6 +176,7 @@ fn a_sum_that_is_too_high_leads_to_the_retry_and_not_to_the_last_node_that_was_c
 
 /// The law: an increment is not called missing at a store that it wrote to, although no call has its amount.
 #[test]
+#[ignore = "slow"]
 fn a_lost_update_leads_to_two_writes_of_the_same_total() {
     let expected = finds!(Finding::CalledTwice { node: 1, has_replied: true, .. });
     let is_called_missing = finds!(Finding::AcknowledgedEarly { .. } | Finding::Behind { .. });
@@ -186,6 +188,7 @@ fn a_lost_update_leads_to_two_writes_of_the_same_total() {
 
 /// The law: a message is said to carry a change only if it does not have the value of another change instead.
 #[test]
+#[ignore = "slow"]
 fn adds_that_share_a_sync_keep_their_own_messages() {
     let scenario = scenario("append-set", "add", 150);
     let shows_loss = |failure: &Failure| {

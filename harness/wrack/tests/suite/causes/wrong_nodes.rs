@@ -68,7 +68,8 @@ fn failures(catalogue: &Catalogue, design: &str, variant: &str) -> Vec<Failure> 
 }
 
 #[test]
-fn tier_ci_no_cause_names_a_wrong_part_of_a_central_design() {
+#[ignore = "slow"]
+fn no_cause_names_a_wrong_part_of_a_central_design() {
     let rows: &[Row] = &[
         ("outbox", "claimed_without_dedupe", &["consumer"]),
         ("outbox", "dead_relay", &["orders"]),
@@ -86,7 +87,8 @@ fn tier_ci_no_cause_names_a_wrong_part_of_a_central_design() {
 }
 
 #[test]
-fn tier_ci_no_cause_names_a_wrong_part_of_another_design() {
+#[ignore = "slow"]
+fn no_cause_names_a_wrong_part_of_another_design() {
     let rows: &[Row] = &[
         ("audit", "async_audit", &["store", "trail"]),
         ("audit", "early_rotation", &["trail"]),
@@ -106,7 +108,8 @@ fn tier_ci_no_cause_names_a_wrong_part_of_another_design() {
 }
 
 #[test]
-fn tier_ci_no_cause_names_a_wrong_part_for_a_bug_without_a_pattern() {
+#[ignore = "slow"]
+fn no_cause_names_a_wrong_part_for_a_bug_without_a_pattern() {
     let rows: &[Row] = &[
         ("partitioned-log", "random_partition", &["service"]),
         ("reconciler", "non_idempotent_repair", &["reconciler", "index"]),
@@ -138,7 +141,8 @@ impl<D: Design> Design for FirstIsBroken<D> {
 }
 
 #[test]
-fn tier_ci_no_cause_names_a_correct_member_beside_a_broken_one() {
+#[ignore = "slow"]
+fn no_cause_names_a_correct_member_beside_a_broken_one() {
     let catalogue =
         Catalogue::default().design::<FirstIsBroken<Crdt>>().design::<FirstIsBroken<RaftDesign>>();
     let rows: &[Row] = &[

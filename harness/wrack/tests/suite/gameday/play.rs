@@ -68,6 +68,7 @@ fn is_near(text: &str, expected: f64, tolerance: f64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_miss_is_as_expected_only_if_a_signal_announces_it() {
     let (_folder, path) = hidden(LAG, LAG_SIGNAL);
     assert!(!go("run", &path, &[]).exits(0).out.contains("case"));
@@ -88,6 +89,7 @@ fn a_miss_is_as_expected_only_if_a_signal_announces_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_figures_of_an_outage_follow_from_its_scenario() {
     let (_folder, path) = hidden(OUTAGE, PAGE_SIGNAL);
     let page = postmortem(&path);
@@ -107,6 +109,7 @@ fn the_figures_of_an_outage_follow_from_its_scenario() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_run_that_cannot_be_repeated_is_compared_with_the_time_before_its_fault() {
     let (_folder, path) = hidden(OUTAGE, PAGE_SIGNAL);
     go("run", &path, &["--engine", "tokio"]).exits(0);
@@ -116,6 +119,7 @@ fn a_run_that_cannot_be_repeated_is_compared_with_the_time_before_its_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_did_not_happen_has_no_number() {
     let lasting = OUTAGE.replace(", for = \"8s\"", "").replace("99.99%", "10%");
     let (_folder, path) =
@@ -130,6 +134,7 @@ fn what_did_not_happen_has_no_number() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_page_before_the_fault_has_not_detected_it() {
     let noisy = OUTAGE.replace("\"99.99%\"", "\"99.99%\", baseline_errors = \"1%\"");
     let (_folder, path) = hidden(&noisy, &format!("{PAGE_SIGNAL}\nwithin = \"10s\""));
@@ -138,6 +143,7 @@ fn a_page_before_the_fault_has_not_detected_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_without_a_symptom_does_not_begin_the_incident() {
     let faults = "at = '8s', for = '4s' }, { kind = 'relay-down', at = '1s', for = '1s'";
     let outage = OUTAGE.replace("at = \"4s\", for = \"8s\"", faults);
@@ -146,6 +152,7 @@ fn a_fault_without_a_symptom_does_not_begin_the_incident() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lag_grows_with_time_on_the_dashboard_and_in_the_export() {
     let (folder, path) = hidden(LAG, LAG_SIGNAL);
     let page = postmortem(&path);
@@ -177,6 +184,7 @@ fn lag_grows_with_time_on_the_dashboard_and_in_the_export() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_seed_that_only_misses_an_slo_is_not_called_invalid() {
     let (_folder, path) = hidden(OUTAGE, "seeds = \"0..1\"");
     go("run", &path, &[]).exits(1);
@@ -186,6 +194,7 @@ fn a_seed_that_only_misses_an_slo_is_not_called_invalid() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_remedy_runs_with_the_seed_of_its_step_and_its_command_repeats_it() {
     let (folder, path) =
         hidden(LAG, &format!("seeds = \"7..9\"\nremedies = [\"sooner\"]\n{LAG_SIGNAL}"));
@@ -214,7 +223,8 @@ fn a_remedy_runs_with_the_seed_of_its_step_and_its_command_repeats_it() {
 
 /// One day with correct designs and one with broken variants, or all days with `WRACK_ALL_CASES`.
 #[test]
-fn tier_ci_no_dashboard_of_a_built_in_day_has_an_answer_in_its_source() {
+#[ignore = "slow"]
+fn no_dashboard_of_a_built_in_day_has_an_answer_in_its_source() {
     for entry in std::fs::read_dir(root().join("scenarios/gamedays")).unwrap() {
         let (folder, path) = (tempfile::tempdir().unwrap(), entry.unwrap().path());
         let is_sampled = path.ends_with("on-call.toml") || path.ends_with("state-recovery.toml");
@@ -269,6 +279,7 @@ fn answers<'a>(step: &'a Value, result: &'a Value) -> impl Iterator<Item = &'a s
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_step_without_an_answer_or_an_alert_gets_the_documented_bug_the_logs_and_the_default_alert() {
     let prices = "design = { name = 'schema-migration' }\nworkload = { name = 'register', mix = { read = 1, write = 1 } }\n\
                   variants.in_place = { expect = 'PHANTOM', follows = [{ code = 'LIN', because = 'b' }, { code = 'LOST', because = 'b' }] }\n\
@@ -301,6 +312,7 @@ fn a_step_without_an_answer_or_an_alert_gets_the_documented_bug_the_logs_and_the
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_offline_pages_have_a_live_diagram_and_only_the_facilitator_has_the_effects_of_actions() {
     let action = "[[step.action]]\ntitle = 'Replace <b>it</b>'\nkind = 'repair'\n";
     let (_folder, path) = hidden(OUTAGE, &format!("length = '30s'\n{PAGE_SIGNAL}\n{action}"));
@@ -322,6 +334,7 @@ fn the_offline_pages_have_a_live_diagram_and_only_the_facilitator_has_the_effect
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_day_has_its_own_notes_and_deletes_the_pages_of_another() {
     let (folder, first) = hidden(LAG, LAG_SIGNAL);
     let identity = |name: &str| between(&left(&first, name), "data-day=\"", "\"").to_owned();

@@ -34,6 +34,7 @@ fn renew(folder: &Path) -> Ran {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_baseline_of_an_earlier_release_is_compared_and_can_be_renewed() {
     let folder = project(PAGE);
     write(&folder, "baseline.json", BASELINE_OF_RELEASE);
@@ -52,6 +53,7 @@ fn the_baseline_of_an_earlier_release_is_compared_and_can_be_renewed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_call_that_fails_behind_a_successful_answer_is_a_regression() {
     let optional = "optional = true";
     for cover in [optional, "fallback = 'catalogue'"] {
@@ -67,6 +69,7 @@ fn a_call_that_fails_behind_a_successful_answer_is_a_regression() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn whatever_is_taken_out_of_a_scenario_is_unknown_until_the_baseline_is_renewed() {
     let parts = [
         ("promises.no-lost-writes = true\n", "promise no-lost-writes of api at db"),
@@ -94,6 +97,7 @@ fn whatever_is_taken_out_of_a_scenario_is_unknown_until_the_baseline_is_renewed(
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_guarantee_that_a_design_gives_up_is_unknown() {
     let folder = tempfile::tempdir().unwrap();
     let raft = "design.name = 'raft'\nworkload = { name = 'register', rate = '100/s', keys = 2 }\n\
@@ -105,6 +109,7 @@ fn a_guarantee_that_a_design_gives_up_is_unknown() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_swarm_gets_further_seeds_until_each_of_its_faults_has_had_an_effect() {
     let swarm = "swarm = { faults = ['crash', 'pause', 'latency', 'partition'], absent = '80%' }\n";
     let folder = project(&PAGE.replace("fault = []\n", swarm));

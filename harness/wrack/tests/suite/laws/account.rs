@@ -123,7 +123,8 @@ fn a_fault_that_misses_in_some_seeds_is_tested_unless_it_misses_in_most() {
 
 /// Lost invalidations leave entries stale for their whole `ttl`, so only the `ttl` may decide whether the bound can pass.
 #[test]
-fn tier_ci_the_end_of_the_load_never_makes_a_staleness_bound_pass() {
+#[ignore = "slow"]
+fn the_end_of_the_load_never_makes_a_staleness_bound_pass() {
     let folder = tempfile::tempdir().unwrap();
     for (at, quiet, bound) in [(1, 2, 12), (9, 2, 6), (9, 4, 6), (9, 8, 6), (16, 3, 12), (9, 4, 60)]
     {

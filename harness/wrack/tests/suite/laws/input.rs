@@ -58,8 +58,9 @@ fn source(language: u64, labels: &[(&str, &str)]) -> Value {
 ///
 /// The law does not apply to region labels, which matter only in a scenario with regions.
 #[test]
+#[ignore = "slow"]
 #[cfg_attr(not(feature = "openslo"), ignore = "it needs the feature openslo")]
-fn tier_ci_an_slo_on_some_requests_is_never_judged_on_all() {
+fn an_slo_on_some_requests_is_never_judged_on_all() {
     let of_service = [("job", "shop"), ("env", "prod"), ("namespace", "web"), ("route", "*")];
     let narrowing =
         [("method", "PUT"), ("http_route", "/pay"), ("tenant", "acme"), ("flavour", "sweet")];

@@ -203,8 +203,9 @@ fn check(law: &Law, patterns: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 #[expect(clippy::disallowed_methods, reason = "the variable only chooses the cases")]
-fn tier_ci_every_key_matters_in_a_sample_of_places() {
+fn every_key_matters_in_a_sample_of_places() {
     let law = Law::new();
     match std::env::var("WRACK_KEYS") {
         Ok(chosen) => check(&law, &Vec::from_iter(chosen.split(','))),
@@ -213,6 +214,7 @@ fn tier_ci_every_key_matters_in_a_sample_of_places() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_every_key_matters_in_every_place() {
     check(&Law::new(), &["*"]);
 }

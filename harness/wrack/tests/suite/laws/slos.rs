@@ -131,7 +131,8 @@ fn no_slo_is_ignored_in_silence() {
 ///
 /// It does not apply to a limit of 0 in a scenario with alternatives. That reproduces an incident, and its SLOs only warn.
 #[test]
-fn tier_ci_an_accepted_loss_is_judged_by_its_slos() {
+#[ignore = "slow"]
+fn an_accepted_loss_is_judged_by_its_slos() {
     check_law(0..3, |number, folder| {
         let stream = &mut stream(number);
         let base = lost_primary(stream);

@@ -68,6 +68,7 @@ fn section(command: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_page_of_commands_is_their_help() {
     let commands = commands();
     let links = Vec::from_iter(commands.iter().map(|name| format!("[{name}](#{})", anchor(name))));

@@ -40,6 +40,7 @@ fn declared(table: &Value) -> BTreeSet<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_page_of_systems_has_the_keys_of_the_schema() {
     let page = without_code(&root().join("docs/reference/system-file.md"));
     let schema = run(&["schema", "system"]).json();

@@ -127,6 +127,7 @@ fn finish(child: Child) -> Ran {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_signal_heals_every_kind_of_fault() {
     let faults = [
         fault("crash", "n1", "90s"),
@@ -148,6 +149,7 @@ fn every_signal_heals_every_kind_of_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hangup_stays_ignored_under_nohup() {
     let live = Live::new(1, INJECT, HEAL);
     let faults = fault("block", "n1", "90s") + &fault("pause", "n1", "90s").replace("100ms", "1s");
@@ -159,6 +161,7 @@ fn a_hangup_stays_ignored_under_nohup() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_signal_during_inject_heals_after_the_command_has_ended() {
     for background in [false, true] {
         let inject = format!("{INJECT}; {HOLD}; sleep 0.3; {INJECT}");
@@ -174,6 +177,7 @@ fn a_signal_during_inject_heals_after_the_command_has_ended() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_second_ctrl_c_does_not_stop_the_heal() {
     let live = Live::new(1, INJECT, &format!("mkdir once || exit 1; {HOLD}; {HEAL}"));
     let child = live.start(&fault("block", "n1", "90s"));
@@ -185,6 +189,7 @@ fn a_second_ctrl_c_does_not_stop_the_heal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn after_sigkill_the_next_command_names_the_fault_without_secrets() {
     let live = Live::new(1, INJECT, HEAL);
     let child = live.start(&fault("block", "n1", "90s"));
@@ -203,6 +208,7 @@ fn after_sigkill_the_next_command_names_the_fault_without_secrets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failing_heal_is_named_and_stops_further_faults_and_runs() {
     let live = Live::new(3, INJECT, "echo denied for $2 >&2; false");
     let later = fault("crash", "n2", "200ms").replace("100ms", "2500ms");
@@ -216,6 +222,7 @@ fn a_failing_heal_is_named_and_stops_further_faults_and_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_end_of_a_run_heals_what_the_schedule_left_and_retries() {
     let live = Live::new(3, INJECT, &format!("mkdir once && exit 1; {HEAL}"));
     let crash = "stays_down = ['n3']\n[[fault]]\nkind = 'crash'\ntarget = 'n3'\nat = '100ms'";
@@ -225,6 +232,7 @@ fn the_end_of_a_run_heals_what_the_schedule_left_and_retries() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pause_is_healed_before_its_member_crashes() {
     let live = Live::new(3, INJECT, HEAL);
     let child = live.start(&(fault("pause", "n1", "90s") + &fault("crash", "n1", "90s")));
@@ -234,6 +242,7 @@ fn a_pause_is_healed_before_its_member_crashes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_a_successful_inject_has_an_effect() {
     let faults = KINDS.map(|kind| fault(kind, "n1", "1s")).concat() + &fault("block", "n2", "1s");
     let live = Live::new(3, &format!("{INJECT}; [ $1 = block-n2 ]"), HEAL);

@@ -30,6 +30,7 @@ fn outline(folder: &TempDir, out: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_gate_lists_new_failures_then_known_ones_then_the_rest() {
     let folder = project();
     write(&folder, "known.toml", failing());
@@ -56,6 +57,7 @@ fn a_gate_lists_new_failures_then_known_ones_then_the_rest() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_gate_shows_the_same_causes_as_the_reports_that_it_links_to() {
     let folder = project();
     write(&folder, "lost.toml", failing());
@@ -79,6 +81,7 @@ fn a_gate_shows_the_same_causes_as_the_reports_that_it_links_to() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_page_in_an_output_folder_has_a_stylesheet_and_any_other_page_is_one_file() {
     const LINK: &str = "<link rel=\"stylesheet\" href=\"";
     let folder = project();
@@ -104,6 +107,7 @@ fn a_page_in_an_output_folder_has_a_stylesheet_and_any_other_page_is_one_file() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_run_lists_failures_first_and_its_index_lasts_as_long_as_its_reports() {
     let folder = project();
     write(&folder, "bug#7.toml", failing());
@@ -117,6 +121,7 @@ fn a_run_lists_failures_first_and_its_index_lasts_as_long_as_its_reports() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_users_index_page_stays() {
     let folder = project();
     write(&folder, "public/index.html", "<h1>Our site</h1>");
@@ -127,6 +132,7 @@ fn a_users_index_page_stays() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn open_names_the_page_and_keeps_the_exit_code_without_a_browser() {
     let folder = project();
     let pages = [

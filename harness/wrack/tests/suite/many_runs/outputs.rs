@@ -40,7 +40,8 @@ fn command(folder: &TempDir, words: &str) -> Command {
 }
 
 #[test]
-fn tier_ci_a_flag_replaces_its_own_output_and_nothing_else() {
+#[ignore = "slow"]
+fn a_flag_replaces_its_own_output_and_nothing_else() {
     let folder = project();
     go(&folder, "run two.toml").exits(0);
     write(&folder, "small.jsonl", generated_history(Shape::plain(Kind::Register, 4)));
@@ -76,6 +77,7 @@ fn tier_ci_a_flag_replaces_its_own_output_and_nothing_else() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn links_and_permissions_survive_a_second_gate() {
     let folder = project();
     let path = |name: &str| folder.path().join(name);
@@ -96,6 +98,7 @@ fn links_and_permissions_survive_a_second_gate() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_named_pipe_receives_the_output() {
     let folder = project();
     go(&folder, "run two.toml").exits(0);
@@ -109,6 +112,7 @@ fn a_named_pipe_receives_the_output() {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow"]
 fn a_link_to_standard_output_appends_to_a_redirected_log() {
     let folder = project();
     go(&folder, "run two.toml").exits(0);
@@ -124,6 +128,7 @@ fn failing_log() -> std::os::fd::OwnedFd {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_log_that_cannot_be_written_gives_a_documented_exit_code() {
     let folder = project();
     let gate = "gate two.toml --seeds 0..1 --write-baseline baseline.json";
@@ -157,6 +162,7 @@ impl Drop for Paused {
 }
 
 #[test]
+#[ignore = "slow"]
 fn runs_share_a_folder_unless_their_seeds_overlap() {
     let folder = project();
     let first = command(&folder, &format!("run two.toml {ENDLESS} --keep all"));
@@ -170,6 +176,7 @@ fn runs_share_a_folder_unless_their_seeds_overlap() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_running_sweep_cannot_be_resumed() {
     let folder = project();
     let sweep = format!("sweep two.toml {ENDLESS} --resume");
@@ -181,6 +188,7 @@ fn a_running_sweep_cannot_be_resumed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_title_stays_in_its_line() {
     let folder = project();
     let day = "title = 't'\nobjective = 'o'\n[[step]]\nscenario = 'two.toml'\ntitle = \"first\\n::error::second\\rthird\"\n";
@@ -192,6 +200,7 @@ fn a_title_stays_in_its_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shrink_replaces_its_scenario_only_until_somebody_edits_it() {
     let folder = project();
     go(&folder, "run two.toml --variant blind_rmw --keep all").exits(0);
@@ -209,6 +218,7 @@ fn shrink_replaces_its_scenario_only_until_somebody_edits_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_gate_that_cannot_start_deletes_nothing() {
     let folder = project();
     write(

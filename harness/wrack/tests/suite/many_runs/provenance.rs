@@ -90,6 +90,7 @@ impl Project {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_change_of_an_imported_module_outdates_a_sweep() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -115,6 +116,7 @@ fn a_change_of_an_imported_module_outdates_a_sweep() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_executable_counts_if_it_contains_the_design() {
     let project = Project::with(&[("short.toml", TWO_SERVICES)]);
     let sweep = "sweep short.toml --seeds 0..2 --jobs 1 --resume --shard";
@@ -128,6 +130,7 @@ fn the_executable_counts_if_it_contains_the_design() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_scripts_judge_each_build_in_a_kept_workspace() {
     let file = "scenarios/short.toml";
     let project = Project::with(&[(file, TWO_SERVICES)]);
@@ -158,6 +161,7 @@ fn the_scripts_judge_each_build_in_a_kept_workspace() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_nightly_issue_names_the_missed_slo_and_its_command_fails_again() {
     if Command::new("jq").arg("--version").output().is_err() {
         return wrack_skip::skip("install the package jq");
@@ -172,6 +176,7 @@ fn a_nightly_issue_names_the_missed_slo_and_its_command_fails_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_kubernetes_job_fails_the_build_and_nothing_is_merged() {
     let project = Project::with(&[]);
     for (conditions, code) in [("SuccessCriteriaMet Complete", 0), ("FailureTarget Failed", 1)] {

@@ -42,6 +42,7 @@ fn transport(folder: &Path, from: &str, to: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_shard_that_was_killed_or_interrupted_is_unknown_until_it_has_finished() {
     for signal in ["-KILL", "-TERM"] {
         let folder = tempfile::tempdir().unwrap();
@@ -64,6 +65,7 @@ fn a_shard_that_was_killed_or_interrupted_is_unknown_until_it_has_finished() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_whole_sweep_is_unknown_if_it_was_killed_or_has_lost_runs() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();

@@ -41,8 +41,8 @@ const EVIDENCE: [(&str, &[&str]); 7] = [
 /// The runbook takes time for its diagnosis, while the team that presses everything starts at once. One test does all
 /// this, because the check and the post-mortem need the same runs.
 #[test]
-fn tier_ci_every_built_in_step_has_evidence_and_its_runbook_beats_waiting_and_pressing_everything()
-{
+#[ignore = "slow"]
+fn every_built_in_step_has_evidence_and_its_runbook_beats_waiting_and_pressing_everything() {
     let designs = Catalogue::builtin();
     assert_eq!(
         std::fs::read_dir(root().join("scenarios/gamedays")).unwrap().count(),

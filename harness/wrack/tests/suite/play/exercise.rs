@@ -66,6 +66,7 @@ pub(super) fn row(day: &mut Day, name: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_team_sees_the_same_whatever_the_future_holds_and_never_the_answer() {
     let mut calm = open(STEP, OUTAGE);
     let later = "[[fault]]\nkind = 'pause'\ntarget = 'broker'\nat = '25s'\n[[fault]]\nkind = 'clock-step'\ntarget = 'consumer'\noffset = '+5s'\nat = '25s'\n\
@@ -106,6 +107,7 @@ fn assert_ends_with_the_last_request(time_to_mitigate: &str, outage_seconds: f64
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
     let mut day = open(&format!("{STEP}{RUNBOOK}"), OUTAGE);
     assert!(day.postmortem().unwrap().markdown().contains("Nobody has played"));
@@ -153,6 +155,7 @@ fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_incident_heals_only_if_the_step_says_so_and_that_is_not_to_the_credit_of_the_team() {
     let mut day = open(&format!("{STEP}heals = ['crash']"), OUTAGE);
     send(&mut day, Role::Team, json!({ "type": "acknowledge" }));
@@ -163,6 +166,7 @@ fn an_incident_heals_only_if_the_step_says_so_and_that_is_not_to_the_credit_of_t
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_check_names_what_keeps_a_step_from_being_an_exercise() {
     let flaws = |day: &str, scenario: &str| {
         Vec::from_iter(open(day, scenario).check().unwrap().iter().map(|(_, flaw)| *flaw))
@@ -190,6 +194,7 @@ service.api = { calls = ['backend'], attempts = 3, time = '1ms' }
 [[fault]]\nkind = 'downstream-failure'\nshare = '100%'\ntarget = 'backend'\nat = '12s'\n";
 
 #[test]
+#[ignore = "slow"]
 fn each_part_of_an_architecture_has_logs_settings_and_charts_of_its_calls() {
     let mut day = open(STEP, SERVICES);
     seek(&mut day, 30_000);
@@ -218,6 +223,7 @@ fn each_part_of_an_architecture_has_logs_settings_and_charts_of_its_calls() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_retries_that_a_design_logs_are_charted() {
     let storm = "title = 't'\nstory = 's'\nhypothesis = 'h'\ndesign = { name = 'retries' }
 workload = { name = 'register', rate = '10/s' }\nphases = { faults = '20s', quiet = '5s' }

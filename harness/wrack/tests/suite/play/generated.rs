@@ -15,7 +15,8 @@ service.api = { replicas = 2, time = '2ms', calls = ['prices'], timeout = '1s' }
 external.prices.time = '10ms'";
 
 #[test]
-fn tier_ci_each_seed_gives_its_own_day_which_passes_the_check_and_hides_its_answer() {
+#[ignore = "slow"]
+fn each_seed_gives_its_own_day_which_passes_the_check_and_hides_its_answer() {
     let designs = Catalogue::builtin();
     let scenario = read("a.toml", ARCHITECTURE, &designs.names()).unwrap();
     let mut titles = BTreeSet::new();
@@ -57,6 +58,7 @@ fn tier_ci_each_seed_gives_its_own_day_which_passes_the_check_and_hides_its_answ
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_architecture_that_fails_without_a_fault_gets_no_day() {
     let designs = Catalogue::builtin();
     let text = format!("{ARCHITECTURE}\nexternal.prices.errors = '30%'");

@@ -63,7 +63,8 @@ fn played(incident: &Incident, repairs: &[(u64, &str)]) -> PlayedStep {
 }
 
 #[test]
-fn tier_ci_neither_waiting_nor_a_needless_action_mitigates_a_lasting_outage() {
+#[ignore = "slow"]
+fn neither_waiting_nor_a_needless_action_mitigates_a_lasting_outage() {
     for (case, incident) in cases() {
         let step = played(&incident, &[(0, "clock")]);
         assert_eq!(step.team.mitigated_ns(), None, "{case}");
@@ -72,7 +73,8 @@ fn tier_ci_neither_waiting_nor_a_needless_action_mitigates_a_lasting_outage() {
 }
 
 #[test]
-fn tier_ci_a_repair_helps_from_its_effect_on_and_an_earlier_one_is_never_worse() {
+#[ignore = "slow"]
+fn a_repair_helps_from_its_effect_on_and_an_earlier_one_is_never_worse() {
     for (case, incident) in cases() {
         let takes_ns = if incident.part == "host" { 20 * SECOND } else { 10 * SECOND };
         let delays_ms = [pick(case, "early", &[0, 1_300]), pick(case, "late", &[4_000, 15_000])];

@@ -39,6 +39,7 @@ fn small(designs: &Catalogue, sections: &str) -> Sandbox {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_retry_storm_is_provoked_cured_and_saved() {
     let designs = Catalogue::builtin();
     let mut sandbox = small(
@@ -65,6 +66,7 @@ fn a_retry_storm_is_provoked_cured_and_saved() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_move_that_no_control_offers_or_that_is_too_costly_is_refused_and_changes_nothing() {
     let designs = Catalogue::builtin();
     let mut sandbox = small(
@@ -88,6 +90,7 @@ fn a_move_that_no_control_offers_or_that_is_too_costly_is_refused_and_changes_no
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_ends_when_the_same_fault_of_the_scenario_begins() {
     let sections = "design = { name = 'outbox' }\nworkload = { name = 'append-set' }\nfault = [{ kind = 'crash', target = 'broker', at = '4s' }]";
     let mut sandbox = small(&Catalogue::builtin(), sections);
@@ -96,6 +99,7 @@ fn a_fault_ends_when_the_same_fault_of_the_scenario_begins() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_that_waits_for_an_event_ends_when_it_does_in_its_scenario() {
     let sections = "design = { name = 'raft' }\nworkload = { name = 'register' }\n\
                     fault = [{ kind = 'partition', target = 'n1', on = { fact = 'role.leader' }, min_effect = 0 }]";
@@ -108,7 +112,8 @@ fn a_fault_that_waits_for_an_event_ends_when_it_does_in_its_scenario() {
 
 /// Uses a few controls of a sample of the built-in scenarios, which is larger with `WRACK_ALL_CASES`.
 #[test]
-fn tier_ci_the_sessions_of_built_in_scenarios_are_repeated_by_their_saved_files() {
+#[ignore = "slow"]
+fn the_sessions_of_built_in_scenarios_are_repeated_by_their_saved_files() {
     let designs = Catalogue::builtin();
     let all = scenarios(&designs.names()).into_iter().filter(|scenario| scenario.subject.is_none());
     for (number, scenario) in all.enumerate().step_by(if has_all_cases() { 7 } else { 50 }) {

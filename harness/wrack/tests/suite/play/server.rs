@@ -181,7 +181,8 @@ fn a_session_from_before_the_modes_continues_in_practice_mode() {
 
 /// Release 0.4.0 wrote the file, apart from its port and tokens. The day then had fewer actions, and another hash.
 #[test]
-fn tier_ci_a_released_session_of_a_built_in_day_is_found_by_name_and_opens_whole() {
+#[ignore = "slow"]
+fn a_released_session_of_a_built_in_day_is_found_by_name_and_opens_whole() {
     let folder = tempfile::tempdir().unwrap();
     let released = include_str!("session-0.4.0.json");
     let earlier = folder.path().join("leaders-go-away-3164d6ef");
@@ -222,7 +223,8 @@ fn flags_that_do_not_fit_the_file_are_refused() {
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[test]
-fn tier_ci_a_step_on_real_redis_has_its_logs_and_credits_the_repair() {
+#[ignore = "slow"]
+fn a_step_on_real_redis_has_its_logs_and_credits_the_repair() {
     use crate::systems::needs::{Need, lacks};
     if lacks(&[Need::Namespaces, Need::Redis, Need::Sentinel]) {
         return;

@@ -17,7 +17,8 @@ fn ran(design: &str, workload: &str, rest: &str) -> (String, u64) {
 }
 
 #[test]
-fn tier_ci_ten_times_the_length_gives_about_ten_times_the_history() {
+#[ignore = "slow"]
+fn ten_times_the_length_gives_about_ten_times_the_history() {
     for (design, workload, more) in
         [("outbox", "append-set", ""), ("snapshot-store", "transactions-lists", "objects = 2")]
     {
@@ -36,6 +37,7 @@ fn tier_ci_ten_times_the_length_gives_about_ten_times_the_history() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_loss_of_retired_keys_is_found() {
     // Clients write at most 150 elements to 15 keys, and stop long before the disk is lost.
     let rest = "writes_per_key = 10\noperations = 150\nmix = { add = 1 }\n\

@@ -62,6 +62,7 @@ fn lies(target: &str, at: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_design_breaks_beyond_its_model() {
     let discards = "{ kind = 'pause', target = 'consumer', at = '1s', for = '2s' }, \
                     { kind = 'bus-outage', retained = 0, at = '2s', for = '1s' }";
@@ -86,6 +87,7 @@ fn each_design_breaks_beyond_its_model() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_copy_that_measures_its_age_needs_a_clock_that_is_not_too_slow() {
     for (design, workload, (node, messages), code) in [
         ("access", "access", ("api-1", "feed"), "AUTHZ"),
@@ -109,7 +111,8 @@ fn a_copy_that_measures_its_age_needs_a_clock_that_is_not_too_slow() {
 }
 
 #[test]
-fn tier_ci_pbft_tolerates_f_liars_and_no_more() {
+#[ignore = "slow"]
+fn pbft_tolerates_f_liars_and_no_more() {
     let pbft = |design, liars: &str| (design, lies(liars, "100ms"));
     for (design, faults) in
         [pbft("pbft", "'replica-1'"), pbft("pbft replicas = 7", "['replica-1', 'replica-4']")]
@@ -126,6 +129,7 @@ fn tier_ci_pbft_tolerates_f_liars_and_no_more() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn liars_add_up_over_the_whole_run() {
     let (first, primary) = (lies("'replica-1'", "100ms"), "{ role = 'primary' }");
     let mute = lies("'replica-2'", "1s").replace("at =", "behaviour = 'mute', at =");
@@ -144,6 +148,7 @@ fn liars_add_up_over_the_whole_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_audit_trail_deletes_what_its_hold_does_not_cover() {
     let cut = "{ kind = 'retention-cut', at = '2s' }";
     Case("audit", "register", cut).holds();
@@ -151,6 +156,7 @@ fn an_audit_trail_deletes_what_its_hold_does_not_cover() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_errors_on_one_clock_exceed_the_stated_uncertainty() {
     let wrong = |target| format!("{{ kind = 'clock-uncertainty', target = {target}, at = '1s' }},");
     let both = |target| wrong("'gateway-1'") + &wrong(target);
@@ -159,6 +165,7 @@ fn two_errors_on_one_clock_exceed_the_stated_uncertainty() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_tolerated_fault_has_the_control_that_it_needs() {
     let names = Catalogue::builtin().names();
     for design in &names.designs {

@@ -35,6 +35,7 @@ fn boxes(view: &str) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn links_have_the_shape_and_direction_of_their_fault() {
     for (fault, class, count) in [
         ("kind = 'partition', shape = 'halves'", "cut", 6),
@@ -55,6 +56,7 @@ fn links_have_the_shape_and_direction_of_their_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_node_shows_its_state_and_its_clock() {
     for (nodes, fault, words) in [
         (1, "kind = 'crash'", ">down<"),
@@ -87,6 +89,7 @@ fn a_stale_leader_holds_another_value_than_the_majority() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_duplicate_is_counted_at_its_node_and_the_outbox_has_a_length() {
     let view = of_command("outbox/relays-scaled-out --variant unclaimed_relays");
     // Each of the four relays can have published the event.

@@ -57,7 +57,8 @@ fn a_duplicate_shows_the_lost_response_and_marks_the_second_effect() {
 }
 
 #[test]
-fn tier_ci_the_timeline_keeps_the_late_write_although_it_is_full() {
+#[ignore = "slow"]
+fn the_timeline_keeps_the_late_write_although_it_is_full() {
     let mut run = explained("single-writer/lease-expires-in-a-pause", "no_fencing");
     let stored = run.picture.space_time.as_ref().unwrap();
     assert!(stored.left_out > 0);

@@ -105,6 +105,7 @@ impl Missed {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_owner_that_cannot_reach_its_store_is_not_replaced() {
     let cut = "fault = [{ kind = 'partition', groups = [['owner-1'], ['store']], at = '3s', for = '8s' }]\n";
     let miss = missed(&[OWNER, AVAILABLE, cut]);
@@ -113,6 +114,7 @@ fn an_owner_that_cannot_reach_its_store_is_not_replaced() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_faults_that_are_harmless_alone_are_both_named() {
     for (slow, stopped, kind) in [("n2", "n3", "pause"), ("n3", "n2", "crash")] {
         let faults = format!(
@@ -127,6 +129,7 @@ fn two_faults_that_are_harmless_alone_are_both_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_restart_during_an_outage_is_not_its_trigger() {
     let events =
         "fault = [{ kind = 'slow-disk', target = 'store', delay = '2s', at = '2s', for = '9s' }]
@@ -137,6 +140,7 @@ fn a_restart_during_an_outage_is_not_its_trigger() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_the_clients_behind_a_slow_link_are_named() {
     let slow = "fault = [{ kind = 'latency', target = 'client-2', delay = '70ms', at = '2s', for = '10s' }]\n";
     let miss = missed(&[RAFT, QUICK, slow]);
@@ -148,6 +152,7 @@ fn only_the_clients_behind_a_slow_link_are_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn late_events_are_followed_to_the_link_or_the_timer_that_held_them() {
     let lag = "slo = [{ metric = 'event-lag', at_most = '2s' }]\n";
     let cut = "fault = [{ kind = 'partition', groups = [['relay-1'], ['broker']], at = '2s', for = '8s' }]\n";
@@ -159,6 +164,7 @@ fn late_events_are_followed_to_the_link_or_the_timer_that_held_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_open_breaker_is_named_with_the_errors_that_opened_it() {
     let errors = "fault = [{ kind = 'downstream-failure', target = 'bank', share = '100%', at = '2s', for = '1s' }]
         slo = [{ metric = 'availability', endpoint = 'buy', at_least = '70%' }]\n";
@@ -176,6 +182,7 @@ fn an_open_breaker_is_named_with_the_errors_that_opened_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn requests_that_queue_name_the_call_that_holds_the_workers() {
     let slow = "fault = [{ kind = 'slow-worker', target = 'bank', delay = '400ms', at = '2s', for = '8s' }]
         slo = [{ metric = 'latency', endpoint = 'view', quantile = 'p90', at_most = '50ms' }]\n";
@@ -189,6 +196,7 @@ fn requests_that_queue_name_the_call_that_holds_the_workers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn many_calls_are_named_only_if_their_number_makes_the_request_slow() {
     let number_of_calls = |step: &str, backend: &str| {
         let miss = missed(&[&format!(
@@ -208,6 +216,7 @@ fn many_calls_are_named_only_if_their_number_makes_the_request_slow() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_slo_of_a_call_is_explained_by_that_call_alone() {
     let slow = "fault = [{ kind = 'slow-worker', target = 'bank', delay = '300ms', at = '2s', for = '8s' },
             { kind = 'slow-disk', target = 'db', delay = '50ms', at = '2s', for = '8s' }]
@@ -218,6 +227,7 @@ fn an_slo_of_a_call_is_explained_by_that_call_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_waterfall_is_in_the_verbose_output_and_in_the_report() {
     let folder = tempfile::tempdir().unwrap();
     let disks = "fault = [{ kind = 'slow-disk', target = ['n2', 'n3'], delay = '90ms', at = '2s', for = '9s' }]\n";
@@ -232,6 +242,7 @@ fn the_waterfall_is_in_the_verbose_output_and_in_the_report() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_mechanisms_of_earlier_results_still_have_words() {
     let stored = r#"{ "curve": null, "blame": null, "mechanisms": [
         { "cross_region": { "leader": null, "has_moved": false } },
@@ -333,6 +344,7 @@ const MISSES: &[(&str, &str, &[&str])] = &[
 const NOT_IN_ONE_RUN: [&str; 2] = ["settling-time", "duplicate-effects"];
 
 #[test]
+#[ignore = "slow"]
 fn every_metric_has_a_profile_and_its_miss_gets_a_mechanism() {
     let mut covered = BTreeSet::from(NOT_IN_ONE_RUN);
     for (path, variant, slos) in MISSES {
@@ -363,6 +375,7 @@ fn every_metric_has_a_profile_and_its_miss_gets_a_mechanism() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_time_that_a_consumer_spends_on_other_events_is_a_wait_in_the_queue() {
     let miss = missed(&["workload = { rate = '20/s' }
         slo = [{ metric = 'event-lag', service = 'jobs', at_most = '1s' }]

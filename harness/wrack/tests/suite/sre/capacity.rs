@@ -41,6 +41,7 @@ fn median_ms(run: &Run, outcome: Outcome) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn at_twice_its_capacity_a_node_with_a_bounded_queue_serves_half_of_the_requests() {
     // A request waits for 20 others. If the oldest is dropped, the queue moves at the rate of arrivals, which is twice as fast.
     let policies = [
@@ -68,6 +69,7 @@ fn at_twice_its_capacity_a_node_with_a_bounded_queue_serves_half_of_the_requests
 }
 
 #[test]
+#[ignore = "slow"]
 fn faults_slow_stop_and_empty_the_workers() {
     let percent = |fault: &str| {
         let fault = format!("{{ {fault}, target = 'n1', at = '2s', for = '5s' }}");
@@ -82,6 +84,7 @@ fn faults_slow_stop_and_empty_the_workers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_event_of_a_batch_costs_work() {
     let run = simulate(
         "design = { name = 'outbox', poll = '200ms' }
@@ -94,6 +97,7 @@ fn each_event_of_a_batch_costs_work() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shedding_requests_keeps_the_goodput_of_a_node_that_depends_on_its_peers() {
     let run = simulate(
         "design = { name = 'single-writer', owners = 1 }
@@ -113,6 +117,7 @@ const SURGE: &str = "design = { name = 'single-writer', lease = '1s', guard = '1
 const OWNERS: &str = "capacity = [{ service_time = '40ms', peer_service_time = '100us' }]";
 
 #[test]
+#[ignore = "slow"]
 fn overload_costs_an_owner_its_lease() {
     let owners = |run: Run| {
         let facts = run.facts.iter();
@@ -123,6 +128,7 @@ fn overload_costs_an_owner_its_lease() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_output_names_the_overloaded_node_or_says_that_nodes_are_unlimited() {
     let folder = tempfile::tempdir().unwrap();
     write_scenario(&folder, "unlimited.toml", SURGE);
@@ -139,6 +145,7 @@ fn the_output_names_the_overloaded_node_or_says_that_nodes_are_unlimited() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_write_that_is_stuck_in_a_queue_is_not_reported_as_lost() {
     for design in [
         "name = 'crdt', objects = 'set'",

@@ -51,6 +51,7 @@ fn retries(operation: &Operation) -> u32 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn arrivals_have_the_same_bursts_for_any_number_of_clients() {
     let long_gaps = |keys: &str, heading: &str| {
         let all = run(&format!(
@@ -68,6 +69,7 @@ fn arrivals_have_the_same_bursts_for_any_number_of_clients() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_surge_multiplies_a_ramp_and_leaves_later_steps_in_place() {
     let all = run(&format!(
         "{REPLICAS}\nfault = [{{ kind = 'load-surge', multiplier = 2, hot = '0%', at = '4s', for = '2s' }}]
@@ -83,6 +85,7 @@ fn a_surge_multiplies_a_ramp_and_leaves_later_steps_in_place() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_client_pays_for_a_dead_home_once_and_then_returns_to_it() {
     let all = run(&format!(
         "{REPLICAS}\n{TWO_REGIONS}\nworkload = {{ name = 'counter', clients = 4 }}
@@ -95,6 +98,7 @@ fn a_client_pays_for_a_dead_home_once_and_then_returns_to_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clients_spread_over_servers_with_a_capacity_during_and_after_a_rolling_restart() {
     // Each server can take 100/s: half of the load, but not two thirds.
     let all = run("design = { name = 'crdt', objects = 'counter', replicas = 3 }
@@ -106,6 +110,7 @@ fn clients_spread_over_servers_with_a_capacity_during_and_after_a_rolling_restar
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_client_does_not_ask_its_local_follower_every_time() {
     // Each client is 20 ms from one node and 30 ms from the others, so a redirect would add 40 ms.
     let all = run(&format!(
@@ -118,6 +123,7 @@ fn a_client_does_not_ask_its_local_follower_every_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn refused_clients_do_not_wait_for_their_timeout() {
     for (fault, is_silent) in [
         ("kind = 'crash'", true),
@@ -133,6 +139,7 @@ fn refused_clients_do_not_wait_for_their_timeout() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_refusal_has_no_effect_but_a_reset_or_a_duplicate_may_have() {
     for (duplicates, refused) in [("0%", Outcome::Fail), ("50%", Outcome::Info)] {
         let all = run(&format!(
@@ -155,6 +162,7 @@ fn a_refusal_has_no_effect_but_a_reset_or_a_duplicate_may_have() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hedge_hides_a_paused_server_but_repeats_no_write_without_retries() {
     let with_attempts = |attempts| {
         run(&format!(
@@ -169,6 +177,7 @@ fn a_hedge_hides_a_paused_server_but_repeats_no_write_without_retries() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_retry_budget_depends_neither_on_the_time_nor_on_the_clients() {
     for (clients, at) in [(1, "0s"), (1, "6s"), (300, "6s")] {
         let all = run(&format!(
@@ -182,6 +191,7 @@ fn the_retry_budget_depends_neither_on_the_time_nor_on_the_clients() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_written_scenario_keeps_its_load_and_hedge() {
     let scenario = read(&format!(
         "{RAFT}\nclient.hedge = '20ms'\n[workload]\nname = 'register'\narrivals = 'even'\ndistribution = {{ hot = '80%' }}
@@ -195,6 +205,7 @@ fn a_written_scenario_keeps_its_load_and_hedge() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn settings_that_cannot_work_are_errors() {
     for (keys, expected) in [
         ("rate = []", "begins with the starting rate"),

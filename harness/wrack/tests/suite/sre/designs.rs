@@ -35,6 +35,7 @@ fn slo(metric: &str, limit: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn raft_survives_the_crash_of_all_its_nodes() {
     for name in rafts() {
         run_design(&raft(name, ""), "register", &fault("crash", "target = { some = 'all' }"))
@@ -43,6 +44,7 @@ fn raft_survives_the_crash_of_all_its_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_leader_hands_over_unless_it_gets_no_time_to() {
     let owner = "name = 'single-writer'\nlease = '3s'\nfirst_leader = 'owner-2'".to_owned();
     let rafts = rafts().map(|name| (raft(name, "election_timeout = '500ms..1s'"), "n2"));
@@ -55,6 +57,7 @@ fn a_leader_hands_over_unless_it_gets_no_time_to() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_local_reads_of_a_follower_that_is_cut_off_are_stale() {
     // Without a home region, clients would leave n3 as soon as one of their writes fails.
     let regions = "[regions.us]\nnodes = ['n1', 'n2']\n[regions.eu]\nnodes = ['n3']\n";

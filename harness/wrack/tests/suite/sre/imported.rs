@@ -35,6 +35,7 @@ fn judge(selector: &str, annotations: serde_json::Value) -> Ran {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failed_requests_count_unless_the_latency_query_excludes_them() {
     for selector in ["job='shop'", "code!~'4..'", "pod=~'.*'", "app_kubernetes_io_instance='shop'"]
     {
@@ -53,6 +54,7 @@ fn failed_requests_count_unless_the_latency_query_excludes_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_slo_on_one_instance_or_on_some_errors_is_unknown_until_its_label_is_ignored() {
     for (label, condition) in [
         ("instance", "='shop-1:80'"),
@@ -70,6 +72,7 @@ fn an_slo_on_one_instance_or_on_some_errors_is_unknown_until_its_label_is_ignore
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_annotation_that_contradicts_its_query_makes_the_slo_unknown_until_the_label_is_ignored() {
     let put = |annotations| judge("method='PUT'", annotations);
     put(json!({ "wrack-function": "read" })).exits(2).prints("wrack-ignore-labels");

@@ -29,6 +29,7 @@ fn measured(outage: &Value, metric: &str) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_promotion_across_regions_strands_writes_and_adds_a_round_trip() {
     let outage = incident("github-2018", "stay-in-region");
     // 40 writes a second for 4.3 s, and 30 ms each way.
@@ -37,6 +38,7 @@ fn a_promotion_across_regions_strands_writes_and_adds_a_round_trip() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_broken_link_causes_elections_until_it_is_repaired() {
     let outage = incident("cloudflare-2020", "pre-vote");
     assert!(measured(&outage, "leader-churn") >= 5.0);
@@ -45,6 +47,7 @@ fn one_broken_link_causes_elections_until_it_is_repaired() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn retries_keep_the_metadata_service_down_after_the_network_is_back() {
     let outage = incident("dynamodb-2015", "headroom");
     assert_eq!(outage["guarantees"]["LIVE"]["broken"], 1);
@@ -52,6 +55,7 @@ fn retries_keep_the_metadata_service_down_after_the_network_is_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn overload_spreads_to_a_distant_region_and_ends_with_a_full_restart() {
     let outage = incident("app-engine-2012", "headroom");
     assert!(measured(&outage, "availability in west during 12s..16s") < 0.2);
@@ -59,6 +63,7 @@ fn overload_spreads_to_a_distant_region_and_ends_with_a_full_restart() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_backlog_outlasts_its_spike_although_no_request_fails() {
     let outage = incident("github-webhooks-2023", "headroom");
     assert!(measured(&outage, "availability") > 0.999);

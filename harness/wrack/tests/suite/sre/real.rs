@@ -25,6 +25,7 @@ fn ask(sections: &str, options: &[&str]) -> (TempDir, Ran) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn exports_name_the_client_and_its_region() {
     let (folder, ran) = ask(&format!("{RAFT}{REGIONS}"), &[]);
     ran.exits(0);
@@ -47,6 +48,7 @@ mod programs {
     use crate::systems::needs::{Need, lacks};
 
     #[test]
+    #[ignore = "slow"]
     fn regions_must_place_the_members_of_the_system() {
         if lacks(&[Need::Namespaces, Need::Etcd]) {
             return;
@@ -58,7 +60,8 @@ mod programs {
 
     /// One seed of the comparison in `docs/results/fidelity.md`.
     #[test]
-    fn tier_ci_etcd_and_the_reference_raft_agree_across_regions() {
+    #[ignore = "slow"]
+    fn etcd_and_the_reference_raft_agree_across_regions() {
         if lacks(&[Need::Namespaces, Need::Etcd]) {
             return;
         }

@@ -33,12 +33,14 @@ fn fastest_ms(run: &Run) -> [Option<u64>; 3] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_write_takes_a_round_trip_to_the_leader_and_one_to_its_nearest_follower() {
     assert_eq!(fastest_ms(&three_regions("us", "")), [Some(40), Some(80), Some(140)]);
     assert_eq!(fastest_ms(&three_regions("asia", "")), [Some(200), Some(200), Some(100)]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_partition_cuts_off_the_clients_of_a_region_but_a_crash_does_not() {
     let with = |fault: &str| fastest_ms(&three_regions("us", &format!("{{ {fault}, at = '3s' }}")));
     assert_eq!(with("kind = 'partition', target = 'eu'"), [Some(100), None, Some(200)]);
@@ -49,6 +51,7 @@ fn a_partition_cuts_off_the_clients_of_a_region_but_a_crash_does_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_example_in_the_manual_meets_its_slo() {
     let page = std::fs::read_to_string(root().join("docs/concepts/regions.md")).unwrap();
     let example = page.split("```").nth(1).unwrap().strip_prefix("toml").unwrap();

@@ -13,6 +13,7 @@ fn on(sections: &str, variant: &str, flags: &[&str]) -> Ran {
 
 /// A set never overwrites anything, so its final reads show every loss.
 #[test]
+#[ignore = "slow"]
 fn a_register_loses_as_many_writes_as_a_set() {
     let lost = |workload: &str, function: &str| {
         let sections = format!(

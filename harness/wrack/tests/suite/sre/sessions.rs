@@ -42,6 +42,7 @@ async fn server(node: &Node, _: Rules) {
 
 /// Requests time out while they are in flight, so the session's next request could overtake them.
 #[test]
+#[ignore = "slow"]
 fn a_design_that_relies_on_order_gets_the_requests_of_each_session_in_order() {
     let is_each_session_in_order = |more_faults: &str| {
         let sections = format!(
@@ -112,6 +113,7 @@ mod service {
 
     /// A request waits for two packets, and 2% of packets are late, so about 4% of requests are slow.
     #[test]
+    #[ignore = "slow"]
     fn the_share_of_slow_requests_does_not_depend_on_the_number_of_clients() {
         let slow_percent = [1, 4, 16].map(|clients| {
             let sections = format!(
@@ -159,6 +161,7 @@ mod service {
 
     /// A request waits for two packets between the servers, and 2% of those are late.
     #[test]
+    #[ignore = "slow"]
     fn a_late_packet_between_servers_holds_back_only_its_own_connection() {
         let sections = "design.name = 'forwarder'\nphases = { faults = '3s', quiet = '100ms' }\n\
              workload = { name = 'register', clients = 16, rate = '200/s', mix.write = 1 }\n\

@@ -62,6 +62,7 @@ fn check(result: &Value, expected: &[Expected]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_selection_has_its_own_value_also_after_a_round_trip_through_openslo() {
     let folder = tempfile::tempdir().unwrap();
     let first = result(&folder, &with_slos(PARTITION, &SELECTED));
@@ -106,6 +107,7 @@ phases = { faults = '5s', quiet = '4s' }
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_configuration_that_rejects_many_requests_is_not_ranked_as_faster() {
     let overloaded = "
 design = { name = 'single-writer', owners = 1 }

@@ -40,6 +40,7 @@ fn poisson_weight(x: f64, k: i32) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn latency_is_within_a_tenth_of_queueing_theory() {
     let study = Study::of_scenario("harness/wrack/tests/theory/queue.toml", 9, &[]);
     let check = |queue: &str, share_within: fn(f64) -> f64| {
@@ -58,6 +59,7 @@ fn latency_is_within_a_tenth_of_queueing_theory() {
 
 /// Once every request times out, the node receives `attempts` times the load. Its queue shrinks only if that is below its capacity.
 #[test]
+#[ignore = "slow"]
 fn an_outage_is_permanent_above_the_capacity_divided_by_the_attempts() {
     for (attempts, rate, recovers) in
         [(2, 450, true), (2, 550, false), (1, 550, true), (3, 300, true), (3, 367, false)]

@@ -38,6 +38,7 @@ alternatives.slow.system.environment.DELAY_MS = '50'
 ";
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_compares_the_settings_of_a_system_and_a_result_keeps_them() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -94,7 +95,8 @@ while True:
 "#;
 
 #[test]
-fn tier_ci_an_alternative_names_a_system_whose_event_lag_comes_from_its_history() {
+#[ignore = "slow"]
+fn an_alternative_names_a_system_whose_event_lag_comes_from_its_history() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

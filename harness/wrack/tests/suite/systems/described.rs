@@ -103,6 +103,7 @@ pub fn together<T: Sync>(all: &[T], check: impl Fn(&T) + Sync) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_smoke_test_names_the_key_that_is_wrong() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -123,6 +124,7 @@ fn the_smoke_test_names_the_key_that_is_wrong() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_client_logs_in_and_uses_earlier_responses_and_no_secret_is_kept() {
     const CLIENT: &str = r#"headers = { Session = "{session}" }
 login = { request = "POST /login/", body = '{"password": {word}, "name": {id}}', keep = { session = "session" } }
@@ -145,6 +147,7 @@ cas.steps = [
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_server_is_trusted_only_with_its_certificate() {
     if lacks(&[Need::Namespaces, Need::OpenSsl]) {
         return;
@@ -166,7 +169,8 @@ fn a_server_is_trusted_only_with_its_certificate() {
 }
 
 #[test]
-fn tier_ci_invariants_hold_in_each_sample_or_after_the_clients() {
+#[ignore = "slow"]
+fn invariants_hold_in_each_sample_or_after_the_clients() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -187,6 +191,7 @@ fn tier_ci_invariants_hold_in_each_sample_or_after_the_clients() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_upgrade_runs_the_other_command_and_is_rolled_back() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -206,6 +211,7 @@ fn an_upgrade_runs_the_other_command_and_is_rolled_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_of_the_description_runs_its_commands() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -219,6 +225,7 @@ fn a_fault_of_the_description_runs_its_commands() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_cannot_be_tested_is_refused_or_listed() {
     if lacks(&[Need::Namespaces]) {
         return;

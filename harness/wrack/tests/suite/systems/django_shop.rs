@@ -11,12 +11,14 @@ use super::{commands, missing, program, run};
 use crate::program::root;
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_a_search_finds_each_bug_of_the_shop_and_none_after_the_fixes() {
     let Some(shop) = fixed_shop(follow) else { return };
     assert_eq!(failing_seeds(shop.path()), [0_u64; 0]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_seed_of_the_fixed_shop_is_valid() {
     let Some(shop) = fixed_shop(|_, _, _| {}) else { return };
     let words = ["sweep", "--system", "shop.toml", "--seeds", "0..1"];

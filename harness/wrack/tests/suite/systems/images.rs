@@ -147,6 +147,7 @@ fn give_away(folder: &Path) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_entry_script_drops_to_its_user_in_real_time() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
@@ -160,7 +161,8 @@ fn an_entry_script_drops_to_its_user_in_real_time() {
 }
 
 #[test]
-fn tier_ci_a_seed_gives_the_same_bytes_for_another_user_in_another_folder() {
+#[ignore = "slow"]
+fn a_seed_gives_the_same_bytes_for_another_user_in_another_folder() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
     }
@@ -181,6 +183,7 @@ fn tier_ci_a_seed_gives_the_same_bytes_for_another_user_in_another_folder() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn another_image_or_a_changed_bind_mount_outdates_a_sweep() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
@@ -197,7 +200,8 @@ fn another_image_or_a_changed_bind_mount_outdates_a_sweep() {
 }
 
 #[test]
-fn tier_ci_a_power_failure_takes_back_what_a_volume_has_not_synced() {
+#[ignore = "slow"]
+fn a_power_failure_takes_back_what_a_volume_has_not_synced() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
     }
@@ -213,7 +217,8 @@ fn tier_ci_a_power_failure_takes_back_what_a_volume_has_not_synced() {
 }
 
 #[test]
-fn tier_ci_a_power_failure_meets_a_bind_of_one_member_and_a_shared_one_makes_the_run_unknown() {
+#[ignore = "slow"]
+fn a_power_failure_meets_a_bind_of_one_member_and_a_shared_one_makes_the_run_unknown() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
     }
@@ -257,6 +262,7 @@ to = "n1"
 "#;
 
 #[test]
+#[ignore = "slow"]
 fn users_change_as_in_the_kernel_and_a_job_fills_a_volume() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
@@ -283,6 +289,7 @@ fn users_change_as_in_the_kernel_and_a_job_fills_a_volume() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_path_that_leaves_its_folder_and_a_wrong_digest_are_refused() {
     let project = Project::new(false, &[layout::layer([("../../../../escaped", &b"x"[..])])]);
     project.run(&[]).exits(65).eprints("layer 1 of 1").eprints("leaves the folder of the image");

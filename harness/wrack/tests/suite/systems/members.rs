@@ -77,6 +77,7 @@ pub(super) fn fault(kind: &str, target: &str, settings: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lost_disk_has_only_the_files_of_the_description() {
     if lacks(&[Need::Namespaces]) {
         return;

@@ -64,6 +64,7 @@ fn command(mode: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_wait_hides_no_read_that_is_not_linearizable() {
     let Some(project) = Project::new("late", "", "") else { return };
     project.change("keys = 1,", "keys = 1, mix = { add = 1, read = 0 },");

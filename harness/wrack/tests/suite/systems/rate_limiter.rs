@@ -5,6 +5,7 @@ use super::needs::{Need, lacks};
 use super::{missing, program, run};
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_an_existing_pytest_suite_finds_the_bug_of_the_limiter() {
     if lacks(&[Need::Namespaces, Need::Django, Need::Pytest, Need::Redis]) {
         return;

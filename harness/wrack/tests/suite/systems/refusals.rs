@@ -6,6 +6,7 @@ use super::needs::{Need, lacks};
 use crate::program::{Ran, run_in, wrack};
 
 #[test]
+#[ignore = "slow"]
 fn a_refused_call_is_named_with_its_remedy() {
     if lacks(&[Need::Namespaces]) {
         return;

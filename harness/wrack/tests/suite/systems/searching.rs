@@ -34,6 +34,7 @@ fn interrupt(project: &Project, words: &str, awaited: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_finding_is_told_before_its_cause_and_outlasts_a_signal() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -52,6 +53,7 @@ fn a_finding_is_told_before_its_cause_and_outlasts_a_signal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_example_gets_its_cause_and_the_logs_of_its_members() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -66,6 +68,7 @@ fn an_example_gets_its_cause_and_the_logs_of_its_members() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_can_end_at_its_first_finding_and_tells_what_that_took() {
     if lacks(&[Need::Namespaces]) {
         return;

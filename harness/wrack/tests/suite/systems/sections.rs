@@ -88,7 +88,8 @@ fn check(kind: &Kind<'_>) {
 }
 
 #[test]
-fn tier_ci_each_kind_of_run_tells_its_anomaly_in_the_same_sections() {
+#[ignore = "slow"]
+fn each_kind_of_run_tells_its_anomaly_in_the_same_sections() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -109,6 +109,7 @@ fn inside(folder: &TempDir, command: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_the_page_leads_from_a_service_to_a_kept_regression() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -140,6 +141,7 @@ fn follow_consoles(folder: &TempDir, page: &str) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_seed_gives_the_same_bytes_and_another_seed_gives_others() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -183,6 +185,7 @@ fn a_seed_gives_the_same_bytes_and_another_seed_gives_others() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_variable_logs_the_calls_of_a_member_and_changes_nothing() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -226,6 +229,7 @@ fn a_variable_logs_the_calls_of_a_member_and_changes_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_some_seeds_find_a_race_across_one_system_call() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -253,7 +257,8 @@ fn tier_all_some_seeds_find_a_race_across_one_system_call() {
 }
 
 #[test]
-fn tier_ci_signals_do_not_shorten_a_stall() {
+#[ignore = "slow"]
+fn signals_do_not_shorten_a_stall() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -271,6 +276,7 @@ fn tier_ci_signals_do_not_shorten_a_stall() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_surge_counts_the_operations_that_it_covers() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -286,6 +292,7 @@ fn a_surge_counts_the_operations_that_it_covers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn faults_of_a_missing_member_are_refused_in_one_line() {
     let folder = of_python(&store_in_python(), "");
     let words = ["run", "single-writer/lease-expires-in-a-pause", "--system", "system.toml"];
@@ -294,6 +301,7 @@ fn faults_of_a_missing_member_are_refused_in_one_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_trap_stops_a_member_before_or_after_its_answer() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -324,7 +332,8 @@ fn a_trap_stops_a_member_before_or_after_its_answer() {
 }
 
 #[test]
-fn tier_ci_a_sleep_follows_a_drift_and_only_a_wait_for_a_time_of_day_follows_a_step() {
+#[ignore = "slow"]
+fn a_sleep_follows_a_drift_and_only_a_wait_for_a_time_of_day_follows_a_step() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -347,6 +356,7 @@ fn tier_ci_a_sleep_follows_a_drift_and_only_a_wait_for_a_time_of_day_follows_a_s
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_run_that_does_not_repeat_names_the_file_that_has_changed() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -367,6 +377,7 @@ fn a_run_that_does_not_repeat_names_the_file_that_has_changed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nothing_is_left_when_wrack_is_killed() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -410,6 +421,7 @@ fn with_redis(time: &str, faults: &str) -> TempDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_aborted_transaction_of_redis_has_failed() {
     if lacks(&[Need::Namespaces, Need::Redis]) {
         return;
@@ -422,7 +434,8 @@ fn an_aborted_transaction_of_redis_has_failed() {
 }
 
 #[test]
-fn tier_ci_the_command_line_sets_the_time_of_a_system_inside_a_scenario() {
+#[ignore = "slow"]
+fn the_command_line_sets_the_time_of_a_system_inside_a_scenario() {
     if lacks(&[Need::Namespaces, Need::Redis]) {
         return;
     }
@@ -445,6 +458,7 @@ fn tier_ci_the_command_line_sets_the_time_of_a_system_inside_a_scenario() {
 
 /// Nearly every seed shows the bug. Which ones do depends on the programs of the machine.
 #[test]
+#[ignore = "slow"]
 fn tier_all_mariadb_takes_back_what_was_read_unless_it_has_a_binary_log() {
     if lacks(&[Need::Namespaces, Need::MariaDb]) {
         return;
@@ -466,6 +480,7 @@ fn tier_all_mariadb_takes_back_what_was_read_unless_it_has_a_binary_log() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn etcd_survives_power_failures() {
     if lacks(&[Need::Etcd, Need::Namespaces]) {
         return;
@@ -480,6 +495,7 @@ fn etcd_survives_power_failures() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn redis_fails_as_the_readme_shows() {
     if lacks(&[Need::Redis, Need::Sentinel, Need::Namespaces]) {
         return;

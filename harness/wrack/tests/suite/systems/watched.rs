@@ -42,6 +42,7 @@ fn check(case: &str, code: i32, part: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_wrong_description_is_refused() {
     let case = case("none", &[REQUESTS, WATCH, EVENTS]);
     check(&case.replace("'event'", "'value'"), 65, "the stream reports no change");

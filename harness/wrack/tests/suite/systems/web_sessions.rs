@@ -31,6 +31,7 @@ fn run_example(folder: &Path, change: impl Fn(String) -> String) -> Ran {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clients_follow_a_changing_token_and_log_in_again_and_no_cookie_is_stored() {
     if lacks(&[Need::Namespaces, Need::Django]) {
         return;
@@ -46,6 +47,7 @@ fn clients_follow_a_changing_token_and_log_in_again_and_no_cookie_is_stored() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_login_is_named_with_the_cookie_that_was_not_sent() {
     if lacks(&[Need::Namespaces, Need::Django]) {
         return;
@@ -60,6 +62,7 @@ fn a_failed_login_is_named_with_the_cookie_that_was_not_sent() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn new_refuses_a_file_that_it_cannot_use() {
     let folder = tempfile::tempdir().unwrap();
     let files =

@@ -8,7 +8,8 @@ use super::time::{PREFERRED, retry_in_real_time};
 use super::{program, run};
 
 #[test]
-fn tier_ci_each_workload_tells_a_correct_service_from_one_that_forgets_changes() {
+#[ignore = "slow"]
+fn each_workload_tells_a_correct_service_from_one_that_forgets_changes() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -39,7 +40,8 @@ fn tier_ci_each_workload_tells_a_correct_service_from_one_that_forgets_changes()
 }
 
 #[test]
-fn tier_ci_the_bound_of_a_stale_replica_is_judged() {
+#[ignore = "slow"]
+fn the_bound_of_a_stale_replica_is_judged() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -66,7 +68,8 @@ fn check_built_in(cases: &[(&str, &str, &str)]) {
 }
 
 #[test]
-fn tier_ci_the_planted_bugs_of_the_shop_are_found() {
+#[ignore = "slow"]
+fn the_planted_bugs_of_the_shop_are_found() {
     if !lacks(&[Need::Namespaces]) {
         check_built_in(&[
             ("charges", "shop-charges", "changes were sent again with the same id"),
@@ -80,7 +83,8 @@ fn tier_ci_the_planted_bugs_of_the_shop_are_found() {
 }
 
 #[test]
-fn tier_ci_databases_keep_their_isolation_level_and_no_higher_one() {
+#[ignore = "slow"]
+fn databases_keep_their_isolation_level_and_no_higher_one() {
     let broken = "\n  serializable                       violated";
     if !lacks(&[Need::Namespaces, Need::PostgreSql, Need::MariaDb]) {
         check_built_in(&[
@@ -93,6 +97,7 @@ fn tier_ci_databases_keep_their_isolation_level_and_no_higher_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn redis_streams_deliver_each_message() {
     if !lacks(&[Need::Namespaces, Need::Redis]) {
         check_built_in(&[("queue", "redis-streams", "valid    queue-delivery")]);

@@ -5,7 +5,8 @@ use super::*;
 
 /// Writes and reads one variant of each scenario, or every one with `WRACK_ALL_CASES`.
 #[test]
-fn tier_ci_every_anomaly_of_the_repository_can_be_written_down() {
+#[ignore = "slow"]
+fn every_anomaly_of_the_repository_can_be_written_down() {
     let designs = catalogue::Catalogue::builtin();
     let (scenarios, catalogue) = (repository::scenarios(&designs), designs.names());
     let each = if std::env::var_os("WRACK_ALL_CASES").is_some() { usize::MAX } else { 1 };

@@ -42,6 +42,7 @@ async fn member(node: &Node, rules: Rules) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_copy_that_nothing_repairs_blames_no_step() {
     let scenario = "design.name = 'ring'
         workload = { name = 'append-set', rate = '10/s', clients = 4, mix = { add = 3, read = 1 } }

@@ -33,7 +33,8 @@ fn shop(callee: &str, fault: &str) -> Option<Shop> {
 }
 
 #[test]
-fn tier_ci_requests_between_members_get_errors_late_answers_and_duplicates() {
+#[ignore = "slow"]
+fn requests_between_members_get_errors_late_answers_and_duplicates() {
     let fault = "kind = 'http-failure'\ntarget = 'pay'\nshare = '100%'\nstatus = 502";
     let Some(shop) = shop(MEMBER, fault) else { return };
     for run in TIMES {
@@ -55,6 +56,7 @@ fn tier_ci_requests_between_members_get_errors_late_answers_and_duplicates() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_member_gets_sigterm_and_is_killed_only_if_it_stays() {
     let fault = "kind = 'graceful-stop'\ntarget = 'web'\ngrace = '30s'";
     let Some(shop) = shop("environment.STOPS = 'soon'\n", fault) else { return };

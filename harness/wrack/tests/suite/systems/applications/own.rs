@@ -17,6 +17,7 @@ keep.order = 'id'
 "#;
 
 #[test]
+#[ignore = "slow"]
 fn own_operations_run_alone_and_are_shrunk_to_what_breaks_an_invariant() {
     let Some(shop) = Shop::new("own", ORDERS) else { return };
     let sent = [r#"{"item": "apple", "quantity": 1}"#, "/orders/0/cancel"];
@@ -36,6 +37,7 @@ fn own_operations_run_alone_and_are_shrunk_to_what_breaks_an_invariant() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_script_runs_beside_a_workload_whose_model_does_not_see_it() {
     let Some(shop) = Shop::new("register", ORDERS) else { return };
     let functions = "read.request = 'GET /kv/{key}'
@@ -50,6 +52,7 @@ cancel = { command = 'python3 -S {here}/shop.py call POST web:8080/orders/{order
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_operation_that_lacks_a_kept_value_gives_way_to_the_one_that_keeps_it() {
     let Some(shop) = Shop::new("own", ORDERS) else { return };
     // Nearly every planned operation is a cancel, so the first ones have no order.
@@ -62,6 +65,7 @@ fn an_operation_that_lacks_a_kept_value_gives_way_to_the_one_that_keeps_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_forbidden_text_is_found_in_any_step() {
     let steps = "[system.client.visit]\nsteps = [{ command = 'echo deadlock detected' }, { command = 'echo done' }]\n";
     let system = format!("forbidden = ['deadlock']\n{ORDERS}{steps}");

@@ -19,6 +19,7 @@ fn store(nodes: u32, standbys: &str, rest: &str) -> Option<Shop> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_on_one_port_leaves_the_other_ports_alone() {
     // The check of the other port is a client's operation, so that it crosses the same links.
     let fault = "[system.client.health]\nurl = 'http://{address}:8081'\nrequest = 'GET /'\n\
@@ -46,6 +47,7 @@ fn a_fault_on_one_port_leaves_the_other_ports_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_has_an_effect_on_requests_that_are_rare_and_quick() {
     let fault = "[[fault]]\nkind = 'latency'\ntarget = 'n1'\ndelay = '100us'\nat = '0s'\nfor = '1500ms'\n\
                  [[fault]]\nkind = 'clock-step'\ntarget = 'n1'\noffset = '5s'\nat = '200ms'\nfor = '1s'";
@@ -77,6 +79,7 @@ fn promoted_replica(workload: &str, rest: &str) -> Option<Shop> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_element_that_a_promoted_replica_still_has_is_explained_by_two_writers() {
     let client = "promises = ['convergence', 'no-lost-writes']\n[system.client]\n\
                   add.request = 'SADD {key} {value}'\nread.request = 'SMEMBERS {key}'";
@@ -89,7 +92,8 @@ fn an_element_that_a_promoted_replica_still_has_is_explained_by_two_writers() {
 }
 
 #[test]
-fn tier_ci_two_members_that_both_lead_and_accept_writes_are_called_a_split_brain() {
+#[ignore = "slow"]
+fn two_members_that_both_lead_and_accept_writes_are_called_a_split_brain() {
     let client = "promises = ['linearizable']\n\
                   leader = { url = 'redis://{address}', request = 'ROLE', value = '0', is = 'master' }\n\
                   [system.client]\nwrite.request = 'SET {key} {value}'\nread.request = 'GET {key}'";

@@ -13,6 +13,7 @@ write = { request = 'PUT /kv/{key}', body = '{value}' }
 ";
 
 #[test]
+#[ignore = "slow"]
 fn members_and_jobs_start_in_order_with_their_variables_and_folders() {
     let kinds = "environment = ['.env', { MODE = 'all' }]\nfolder = 'app'
 [system.kinds]
@@ -42,6 +43,7 @@ environment.WAITS = '0.5'";
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_exit_code_can_mean_absent_and_clients_know_the_names_of_hosts() {
     let system = "kinds.web = { nodes = 1, command = 'SHOP serve' }
 client.read = { command = 'SHOP call GET web:8080/kv/{key}', absent = 27 }
@@ -53,6 +55,7 @@ client.write = { request = 'PUT http://web:8080/kv/{key}', body = '{value}' }";
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_kept_regression_runs_in_another_checkout() {
     let broken = "kinds.web = { nodes = 1, command = 'SHOP serve' }
 invariant = [{ name = 'never', request = 'GET /kv/none', is = 1 }]";
@@ -68,6 +71,7 @@ invariant = [{ name = 'never', request = 'GET /kv/none', is = 1 }]";
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_client_follows_the_redirections_of_a_redis_cluster() {
     let cluster = "
 command = 'redis-server --bind {address} --protected-mode no --cluster-enabled yes'

@@ -42,6 +42,7 @@ for = '500ms'
 ";
 
 #[test]
+#[ignore = "slow"]
 fn a_provider_serves_https_under_faults_and_finds_keys_where_it_is_told() {
     let Some(shop) = Shop::new("own", &format!("{WEB}{CHARGES}")) else { return };
     shop.write("charges.py", include_str!("charges.py"));
@@ -69,6 +70,7 @@ fn a_provider_serves_https_under_faults_and_finds_keys_where_it_is_told() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_start_names_the_certificate_that_is_not_valid_at_the_date() {
     if lacks(&[Need::OpenSsl]) {
         return;

@@ -21,6 +21,7 @@ fn shop(test: &str, variables: &str) -> Option<Shop> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tests_that_reach_no_member_are_a_setup_error_that_is_shown_at_once() {
     let Some(shop) = shop("nothing", "") else { return };
     shop.expect(RUN, 65, &["passed without reaching any member"]);
@@ -33,7 +34,8 @@ fn tests_that_reach_no_member_are_a_setup_error_that_is_shown_at_once() {
 }
 
 #[test]
-fn tier_ci_a_fault_that_only_moved_the_test_runs_is_no_trigger() {
+#[ignore = "slow"]
+fn a_fault_that_only_moved_the_test_runs_is_no_trigger() {
     let mut found = 0;
     for crash_ms in (7_000..8_500).step_by(300) {
         let Some(shop) = shop("reread", "STORE = 'web'") else { return };
@@ -48,7 +50,8 @@ fn tier_ci_a_fault_that_only_moved_the_test_runs_is_no_trigger() {
 }
 
 #[test]
-fn tier_ci_ready_made_services_keep_their_data_in_a_power_failure() {
+#[ignore = "slow"]
+fn ready_made_services_keep_their_data_in_a_power_failure() {
     let Some(shop) = shop("", "").filter(|_| !lacks(&[Need::PostgreSql, Need::Redis])) else {
         return;
     };
@@ -67,7 +70,8 @@ fn tier_ci_ready_made_services_keep_their_data_in_a_power_failure() {
 }
 
 #[test]
-fn tier_ci_the_ready_made_redis_starts_after_a_torn_write() {
+#[ignore = "slow"]
+fn the_ready_made_redis_starts_after_a_torn_write() {
     let rest = "[system.kinds]\ncache.service = 'redis'\n\
         [system.client]\nurl = 'redis://{address}'\n\
         read.request = 'GET {key}'\nwrite.request = 'SET {key} {value}'\n\

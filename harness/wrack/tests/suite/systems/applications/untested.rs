@@ -25,6 +25,7 @@ fn system(bug: &str, rest: &str) -> Option<Shop> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_failed_test_is_counted_and_stored() {
     let Some(shop) = with_tests("refuses PUT", CRASH) else { return };
     shop.edit("[system.tests]", "[system.tests]\nduring_faults = 'skip'");

@@ -58,6 +58,7 @@ fn check_start(project: &Project) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn services_start_in_their_order_in_real_time_and_their_result_needs_no_compose_file() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
@@ -71,7 +72,8 @@ fn services_start_in_their_order_in_real_time_and_their_result_needs_no_compose_
 }
 
 #[test]
-fn tier_ci_a_kept_run_of_services_repeats_for_another_user_in_another_folder() {
+#[ignore = "slow"]
+fn a_kept_run_of_services_repeats_for_another_user_in_another_folder() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
     }
@@ -95,6 +97,7 @@ fn tier_ci_a_kept_run_of_services_repeats_for_another_user_in_another_folder() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_start_that_fails_says_why() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
@@ -111,6 +114,7 @@ fn a_start_that_fails_says_why() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_compose_file_alone_leads_to_a_description() {
     let project = Project::new(false, &[]);
     let proxy = "  proxy: { image: oci:none, privileged: true }";

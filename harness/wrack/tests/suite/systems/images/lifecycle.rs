@@ -56,7 +56,8 @@ fn described(keys: &str) -> Project {
 }
 
 #[test]
-fn tier_ci_services_wait_only_for_their_dependencies_and_can_finish() {
+#[ignore = "slow"]
+fn services_wait_only_for_their_dependencies_and_can_finish() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
     }
@@ -77,6 +78,7 @@ fn tier_ci_services_wait_only_for_their_dependencies_and_can_finish() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_start_shows_the_exception_and_keeps_the_log() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;
@@ -103,6 +105,7 @@ fn a_failed_start_shows_the_exception_and_keeps_the_log() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_wrong_url_ready_is_refused_at_its_place() {
     let project = Project::new(false, &[]);
     for (url, why) in [

@@ -20,6 +20,7 @@ services:
 "#;
 
 #[test]
+#[ignore = "slow"]
 fn a_container_finds_the_names_of_docker_except_during_a_fault_and_trusts_providers() {
     if lacks(&[Need::Namespaces, Need::Busybox]) {
         return;

@@ -45,6 +45,7 @@ impl Drop for Served {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pull_is_repeated_and_a_failing_registry_is_no_mistake_of_the_user() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -63,7 +64,8 @@ fn a_pull_is_repeated_and_a_failing_registry_is_no_mistake_of_the_user() {
 }
 
 #[test]
-fn tier_ci_the_policy_chooses_between_cache_registry_and_builder() {
+#[ignore = "slow"]
+fn the_policy_chooses_between_cache_registry_and_builder() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

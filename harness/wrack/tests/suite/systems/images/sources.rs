@@ -74,6 +74,7 @@ impl Drop for Registry {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_registry_is_asked_once_with_the_stored_login() {
     if lacks(&[Need::Namespaces, Need::Registry, Need::Skopeo]) {
         return;
@@ -114,6 +115,7 @@ fn a_registry_is_asked_once_with_the_stored_login() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn archives_and_engines_give_their_images() {
     if lacks(&[Need::Namespaces, Need::Skopeo]) {
         return;

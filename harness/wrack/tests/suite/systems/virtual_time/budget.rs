@@ -36,6 +36,7 @@ fn read(folder: &TempDir, file: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_a_new_finding_costs_a_cold_start_and_records_do_not_show_which() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -64,7 +65,8 @@ fn only_a_new_finding_costs_a_cold_start_and_records_do_not_show_which() {
 }
 
 #[test]
-fn tier_ci_another_finding_in_the_same_run_stops_the_search_and_a_command_continues_it() {
+#[ignore = "slow"]
+fn another_finding_in_the_same_run_stops_the_search_and_a_command_continues_it() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -85,6 +87,7 @@ fn tier_ci_another_finding_in_the_same_run_stops_the_search_and_a_command_contin
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cause_that_runs_out_of_budget_says_how_to_complete_it() {
     if lacks(&[Need::Namespaces]) {
         return;

@@ -41,6 +41,7 @@ fn check_cause(folder: &TempDir, parts: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cause_has_the_line_of_the_one_fault_that_it_needs_and_what_the_disk_lost() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -70,6 +71,7 @@ fn a_cause_has_the_line_of_the_one_fault_that_it_needs_and_what_the_disk_lost() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_power_failure_is_not_blamed_for_a_write_that_came_after_it() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -104,6 +106,7 @@ int main(void) { return serve(get, put); }
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_read_with_the_value_of_another_key_names_that_key() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -133,6 +136,7 @@ int main(void) { return serve(get, put); }
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_race_needs_no_fault_and_names_the_operations_that_overlapped() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -162,6 +166,7 @@ fn a_race_needs_no_fault_and_names_the_operations_that_overlapped() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_shrunk_and_kept_scenarios_name_the_place_that_a_failpoint_stood_for() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -196,7 +201,8 @@ fn tier_all_shrunk_and_kept_scenarios_name_the_place_that_a_failpoint_stood_for(
 }
 
 #[test]
-fn tier_ci_a_lost_update_names_its_two_operations_and_the_line_of_the_stall() {
+#[ignore = "slow"]
+fn a_lost_update_names_its_two_operations_and_the_line_of_the_stall() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -221,7 +227,8 @@ fn tier_ci_a_lost_update_names_its_two_operations_and_the_line_of_the_stall() {
 }
 
 #[test]
-fn tier_ci_overlapping_changes_are_a_race_only_if_they_succeed_one_at_a_time() {
+#[ignore = "slow"]
+fn overlapping_changes_are_a_race_only_if_they_succeed_one_at_a_time() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -250,6 +257,7 @@ fn tier_ci_overlapping_changes_are_a_race_only_if_they_succeed_one_at_a_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hang_shows_the_stuck_threads_and_names_only_the_member_that_must_crash() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -279,6 +287,7 @@ fn a_hang_shows_the_stuck_threads_and_names_only_the_member_that_must_crash() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_write_that_a_full_disk_cut_short_is_named_with_its_file() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -313,7 +322,8 @@ fn a_write_that_a_full_disk_cut_short_is_named_with_its_file() {
 const IGNORES_EIO: &str = include_str!("causes/ignores_eio.py");
 
 #[test]
-fn tier_ci_an_ignored_error_of_a_sync_is_the_cause_of_the_loss_at_a_later_restart() {
+#[ignore = "slow"]
+fn an_ignored_error_of_a_sync_is_the_cause_of_the_loss_at_a_later_restart() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -358,7 +368,8 @@ fn operation(ms: u32, function: &str) -> String {
 }
 
 #[test]
-fn tier_ci_a_cause_shows_a_sync_that_failed_before_the_lost_write_began() {
+#[ignore = "slow"]
+fn a_cause_shows_a_sync_that_failed_before_the_lost_write_began() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -371,7 +382,8 @@ fn tier_ci_a_cause_shows_a_sync_that_failed_before_the_lost_write_began() {
 }
 
 #[test]
-fn tier_ci_a_cause_that_is_not_found_shows_the_last_failed_sync() {
+#[ignore = "slow"]
+fn a_cause_that_is_not_found_shows_the_last_failed_sync() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

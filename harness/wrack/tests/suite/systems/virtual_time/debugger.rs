@@ -39,6 +39,7 @@ fn debug(folder: &Path, commands: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn gdb_steps_through_a_member_and_its_restart_without_changing_the_run() {
     if lacks(&[Need::Namespaces, Need::Gdb]) {
         return;
@@ -81,6 +82,7 @@ fn gdb_steps_through_a_member_and_its_restart_without_changing_the_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_shell_answers_each_line_before_it_gets_the_next() {
     if lacks(&[Need::Namespaces]) {
         return;

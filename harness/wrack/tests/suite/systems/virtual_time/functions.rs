@@ -69,6 +69,7 @@ fn set_faults(folder: &TempDir, faults: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_finds_exactly_the_functions_that_ran_and_changes_no_run() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -88,6 +89,7 @@ fn a_sweep_finds_exactly_the_functions_that_ran_and_changes_no_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shards_are_merged_without_their_programs() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -103,6 +105,7 @@ fn shards_are_merged_without_their_programs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_stripped_program_and_an_interpreter_are_said_to_be_unmeasured() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -115,6 +118,7 @@ fn a_stripped_program_and_an_interpreter_are_said_to_be_unmeasured() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failpoint_acts_at_the_nth_entry_of_a_function() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -146,6 +150,7 @@ fn a_failpoint_acts_at_the_nth_entry_of_a_function() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_name_without_a_function_is_refused_with_advice() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -161,6 +166,7 @@ fn a_name_without_a_function_is_refused_with_advice() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cpp_has_its_own_functions_and_their_names_as_in_the_source() {
     if lacks(&[Need::Namespaces, Need::Cpp]) {
         return;
@@ -175,6 +181,7 @@ fn cpp_has_its_own_functions_and_their_names_as_in_the_source() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rust_has_the_functions_of_its_own_crate() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -187,7 +194,8 @@ fn rust_has_the_functions_of_its_own_crate() {
 }
 
 #[test]
-fn tier_ci_a_sweep_of_etcd_names_what_it_has_not_tested() {
+#[ignore = "slow"]
+fn a_sweep_of_etcd_names_what_it_has_not_tested() {
     if lacks(&[Need::Namespaces, Need::Etcd]) {
         return;
     }

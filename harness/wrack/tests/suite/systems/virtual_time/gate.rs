@@ -35,6 +35,7 @@ pub(super) fn wrack(folder: &Path, words: &str, code: i32, part: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_accepted_finding_passes_also_in_shards_and_hides_no_other_of_its_guarantee() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -79,6 +80,7 @@ fn an_accepted_finding_passes_also_in_shards_and_hides_no_other_of_its_guarantee
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_gate_of_a_system_runs_its_regressions_and_names_those_of_others() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -105,6 +107,7 @@ fn the_gate_of_a_system_runs_its_regressions_and_names_those_of_others() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_file_that_appears_during_one_of_two_runs_is_no_nondeterminism() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -122,6 +125,7 @@ fn a_file_that_appears_during_one_of_two_runs_is_no_nondeterminism() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_gate_of_a_sweep_says_what_that_has_not_tested() {
     if lacks(&[Need::Namespaces]) {
         return;

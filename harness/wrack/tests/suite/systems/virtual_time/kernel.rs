@@ -25,26 +25,31 @@ fn compare(script: &str, families: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn system_calls_behave_alike() {
     compare(include_str!("calls.py"), "clocks timers polls tcp udp files pipes children signals");
 }
 
 #[test]
-fn tier_ci_sockets_behave_alike() {
+#[ignore = "slow"]
+fn sockets_behave_alike() {
     compare(include_str!("sockets.py"), "ports ends flags edges datagrams tables");
 }
 
 #[test]
+#[ignore = "slow"]
 fn processes_learn_the_same_about_each_other() {
     compare(include_str!("processes.py"), "proc futexes usage");
 }
 
 #[test]
+#[ignore = "slow"]
 fn calls_change_the_same_times_of_files() {
     compare(include_str!("times.py"), "all");
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_calls_agree_on_which_files_of_the_kernel_exist() {
     const SCRIPT: &str = r#"
 import os
@@ -73,6 +78,7 @@ for path in "/sys/kernel /sys/fs/cgroup /sys/devices/system/cpu /sys/devices/sys
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_a_host_tells_about_itself_repeats() {
     if lacks(&[Need::Namespaces]) {
         return;

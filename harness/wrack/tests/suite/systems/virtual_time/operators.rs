@@ -42,6 +42,7 @@ fn searched(keys: &str, faults: &str, python: &str) -> TempDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn changes_happen_in_order_and_a_failed_step_is_repeated_with_the_next_peer() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -64,6 +65,7 @@ fn changes_happen_in_order_and_a_failed_step_is_repeated_with_the_next_peer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_command_that_never_succeeds_has_no_effect_and_gives_no_verdict() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -82,6 +84,7 @@ fn a_command_that_never_succeeds_has_no_effect_and_gives_no_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_runbook_acts_on_a_real_program_and_an_action_that_never_happens_gives_no_verdict() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -128,6 +131,7 @@ fn outcomes(folder: &TempDir) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_action_on_a_real_program_is_done_failed_or_pending() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -155,6 +159,7 @@ fn every_action_on_a_real_program_is_done_failed_or_pending() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_action_whose_command_fails_says_why_and_passes_only_if_it_is_optional() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -171,6 +176,7 @@ fn an_action_whose_command_fails_says_why_and_passes_only_if_it_is_optional() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_own_action_with_an_id_has_an_outcome() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -185,6 +191,7 @@ fn an_own_action_with_an_id_has_an_outcome() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_join_or_a_leave_is_done_failed_or_pending() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -210,6 +217,7 @@ fn a_join_or_a_leave_is_done_failed_or_pending() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_restart_that_outlasts_the_fault_phase_is_pending() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -220,6 +228,7 @@ fn a_restart_that_outlasts_the_fault_phase_is_pending() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_upgrade_is_done_only_if_the_new_version_keeps_running() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -235,6 +244,7 @@ fn an_upgrade_is_done_only_if_the_new_version_keeps_running() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_restart_fails_if_the_program_exits_again() {
     if lacks(&[Need::Namespaces]) {
         return;

@@ -50,6 +50,7 @@ fn read_json(folder: &TempDir, file: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_first_planned_outage_outlasts_a_callers_patience_and_fills_two_cells() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -75,6 +76,7 @@ fn the_first_planned_outage_outlasts_a_callers_patience_and_fills_two_cells() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_reset_loses_the_response_and_the_next_one_waits_for_a_reconnect() {
     if lacks(&[Need::Namespaces]) {
         return;

@@ -21,6 +21,7 @@ fn store_with(statements: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_kind_of_change_is_taken_back_unless_a_sync_covers_it() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -63,6 +64,7 @@ fn an_anomaly_names_the_model_and_what_was_taken_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failed_sync_is_reported_through_each_descriptor_and_its_pages_are_not_written() {
     if lacks(&[Need::Namespaces]) {
         return;

@@ -9,6 +9,7 @@ const COUNT: &str = "import os\nprint('sees', {os.cpu_count(), len(os.sched_geta
     open('/proc/cpuinfo').read().count('processor'), open('/proc/stat').read().count('cpu') - 1}, flush=True)\n";
 
 #[test]
+#[ignore = "slow"]
 fn programs_see_two_processors_unless_the_system_or_an_older_regression_says_otherwise() {
     if lacks(&[Need::Namespaces]) {
         return;

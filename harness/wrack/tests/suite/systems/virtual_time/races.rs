@@ -61,6 +61,7 @@ fn check_repeats(folder: &TempDir) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_library_in_c_loses_only_racy_updates_also_without_symbols() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -77,6 +78,7 @@ fn a_library_in_c_loses_only_racy_updates_also_without_symbols() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rust_loses_updates_between_two_locks() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -89,6 +91,7 @@ fn rust_loses_updates_between_two_locks() {
 
 /// `WRACK_PYTHONS` can name further interpreters, with spaces between them.
 #[test]
+#[ignore = "slow"]
 fn python_loses_updates_only_where_it_can_drop_the_gil() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -104,7 +107,8 @@ fn python_loses_updates_only_where_it_can_drop_the_gil() {
 
 /// `WRACK_JAVAS` can name further JVMs.
 #[test]
-fn tier_ci_java_loses_updates_in_interpreted_and_in_compiled_code() {
+#[ignore = "slow"]
+fn java_loses_updates_in_interpreted_and_in_compiled_code() {
     if lacks(&[Need::Namespaces, Need::Java]) {
         return;
     }
@@ -123,6 +127,7 @@ fn tier_ci_java_loses_updates_in_interpreted_and_in_compiled_code() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stalls_in_a_runtime_without_support_are_unknown_unless_the_file_accepts_that() {
     if lacks(&[Need::Namespaces, Need::Node]) {
         return;
@@ -137,7 +142,8 @@ fn stalls_in_a_runtime_without_support_are_unknown_unless_the_file_accepts_that(
 }
 
 #[test]
-fn tier_ci_the_cause_has_the_line_of_the_stall_and_a_pinned_seed_draws_none() {
+#[ignore = "slow"]
+fn the_cause_has_the_line_of_the_stall_and_a_pinned_seed_draws_none() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -68,7 +68,8 @@ fn failing(point: &str, faults: &str) -> TempDir {
 }
 
 #[test]
-fn tier_ci_a_kept_run_has_the_planned_times_of_power_failures_and_nothing_of_the_smoke_test() {
+#[ignore = "slow"]
+fn a_kept_run_has_the_planned_times_of_power_failures_and_nothing_of_the_smoke_test() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -79,6 +80,7 @@ fn tier_ci_a_kept_run_has_the_planned_times_of_power_failures_and_nothing_of_the
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_kept_power_failure_stays_within_its_jitter() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -102,7 +104,8 @@ fn kept_with_power_failures(settings: &str) -> (TempDir, String) {
 }
 
 #[test]
-fn tier_ci_a_regression_fails_after_an_edit_and_passes_after_a_fix_of_the_configuration() {
+#[ignore = "slow"]
+fn a_regression_fails_after_an_edit_and_passes_after_a_fix_of_the_configuration() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -146,6 +149,7 @@ phases = { faults = '100ms', quiet = '1s', follow_recovery = true }
 minimum = { ok_operations = 0, reads = 0, overlapping_pairs = 0, open_in_fault = 0 }";
 
 #[test]
+#[ignore = "slow"]
 fn a_silent_assertion_is_no_fix_if_another_fails_or_the_kept_request_gets_an_error() {
     if lacks(&[Need::Namespaces]) {
         return;

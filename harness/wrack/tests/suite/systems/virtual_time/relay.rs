@@ -62,6 +62,7 @@ fn compare(time: &str, cut_ms: u64) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn probes_see_the_same_in_virtual_time_before_and_during_a_delay() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -71,6 +72,7 @@ fn probes_see_the_same_in_virtual_time_before_and_during_a_delay() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn probes_see_the_same_in_real_time() {
     if lacks(&[Need::Namespaces]) {
         return;

@@ -45,6 +45,7 @@ fn counter(faults: &str) -> TempDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_duplicated_increment_shows_both_requests() {
     if lacks(&[Need::Namespaces]) {
         return;

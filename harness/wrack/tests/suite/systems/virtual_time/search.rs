@@ -28,7 +28,8 @@ fn result(folder: &TempDir) -> Value {
 }
 
 #[test]
-fn tier_ci_a_search_finds_an_answer_before_the_sync() {
+#[ignore = "slow"]
+fn a_search_finds_an_answer_before_the_sync() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -39,7 +40,8 @@ fn tier_ci_a_search_finds_an_answer_before_the_sync() {
 }
 
 #[test]
-fn tier_ci_a_crash_at_each_place_finds_a_window_of_no_duration() {
+#[ignore = "slow"]
+fn a_crash_at_each_place_finds_a_window_of_no_duration() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -49,6 +51,7 @@ fn tier_ci_a_crash_at_each_place_finds_a_window_of_no_duration() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_file_in_a_folder_named_search_keeps_its_stated_minimum() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -63,6 +66,7 @@ fn a_file_in_a_folder_named_search_keeps_its_stated_minimum() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_stall_holds_one_thread_and_a_known_place_is_stored_by_its_id() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -86,6 +90,7 @@ fn a_stall_holds_one_thread_and_a_known_place_is_stored_by_its_id() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn members_lose_their_power_along_with_the_one_at_the_failpoint() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -106,7 +111,8 @@ fn members_lose_their_power_along_with_the_one_at_the_failpoint() {
 }
 
 #[test]
-fn tier_ci_a_sweep_counts_the_action_of_a_failpoint_as_a_fault_with_an_effect() {
+#[ignore = "slow"]
+fn a_sweep_counts_the_action_of_a_failpoint_as_a_fault_with_an_effect() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

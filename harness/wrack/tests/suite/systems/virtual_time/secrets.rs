@@ -77,7 +77,8 @@ fn check(folder: &Path, line: &str, part: &str) -> Ran {
 }
 
 #[test]
-fn tier_ci_no_command_shows_a_secret_and_the_run_still_repeats() {
+#[ignore = "slow"]
+fn no_command_shows_a_secret_and_the_run_still_repeats() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -94,6 +95,7 @@ fn tier_ci_no_command_shows_a_secret_and_the_run_still_repeats() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_a_search_and_its_shrunk_scenario_show_no_secret() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -112,6 +114,7 @@ fn tier_all_a_search_and_its_shrunk_scenario_show_no_secret() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_secret_does_not_hide_a_forbidden_text() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -126,6 +129,7 @@ fn a_secret_does_not_hide_a_forbidden_text() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_start_that_fails_shows_no_secret() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -135,6 +139,7 @@ fn a_start_that_fails_shows_no_secret() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_gate_in_real_time_replaces_the_last_one_only_if_its_system_starts() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -152,6 +157,7 @@ fn a_gate_in_real_time_replaces_the_last_one_only_if_its_system_starts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_program_for_maelstrom_shows_no_secret() {
     const NODE: &str = r#"[system]
 protocol = "maelstrom"

@@ -6,7 +6,8 @@ use super::{Need, RUN, lacks, of_python, program, project, run, store, store_in_
 
 /// With 3% of packets late, most requests are quick. On one ordered link, nearly all would wait behind a late packet.
 #[test]
-fn tier_ci_the_median_latency_of_one_busy_client_ignores_a_few_late_packets() {
+#[ignore = "slow"]
+fn the_median_latency_of_one_busy_client_ignores_a_few_late_packets() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -53,7 +54,8 @@ ThreadingHTTPServer(("", 8080), Handler).serve_forever()
 "#;
 
 #[test]
-fn tier_ci_the_median_latency_of_calls_between_servers_ignores_a_few_late_packets() {
+#[ignore = "slow"]
+fn the_median_latency_of_calls_between_servers_ignores_a_few_late_packets() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -48,7 +48,8 @@ pub(super) fn compare(folder: &TempDir, system: &str, told: &str) {
 pub(super) const SHARED: &str = "3 runs continued from 1 snapshot";
 
 #[test]
-fn tier_ci_all_kinds_of_state_come_back() {
+#[ignore = "slow"]
+fn all_kinds_of_state_come_back() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -63,7 +64,8 @@ fn tier_ci_all_kinds_of_state_come_back() {
 }
 
 #[test]
-fn tier_ci_the_order_of_seeds_and_the_number_of_jobs_change_nothing() {
+#[ignore = "slow"]
+fn the_order_of_seeds_and_the_number_of_jobs_change_nothing() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -111,7 +113,8 @@ fn fault_at(kind: &str, ms: u64) -> String {
 }
 
 #[test]
-fn tier_ci_runs_with_other_faults_continue_from_their_shared_beginning() {
+#[ignore = "slow"]
+fn runs_with_other_faults_continue_from_their_shared_beginning() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -125,7 +128,8 @@ fn tier_ci_runs_with_other_faults_continue_from_their_shared_beginning() {
 }
 
 #[test]
-fn tier_ci_runs_continue_from_the_start_if_their_shared_beginning_cannot_be_saved() {
+#[ignore = "slow"]
+fn runs_continue_from_the_start_if_their_shared_beginning_cannot_be_saved() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -142,7 +146,8 @@ fn tier_ci_runs_continue_from_the_start_if_their_shared_beginning_cannot_be_save
 }
 
 #[test]
-fn tier_ci_runs_with_other_operations_continue_from_their_shared_beginning() {
+#[ignore = "slow"]
+fn runs_with_other_operations_continue_from_their_shared_beginning() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -165,7 +170,8 @@ fn tier_ci_runs_with_other_operations_continue_from_their_shared_beginning() {
 }
 
 #[test]
-fn tier_ci_what_cannot_be_saved_or_restored_is_named_and_changes_nothing() {
+#[ignore = "slow"]
+fn what_cannot_be_saved_or_restored_is_named_and_changes_nothing() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -188,6 +194,7 @@ fn tier_ci_what_cannot_be_saved_or_restored_is_named_and_changes_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn descriptors_that_wrack_inherits_are_left_alone() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -201,6 +208,7 @@ fn descriptors_that_wrack_inherits_are_left_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_budget_that_is_no_number_is_refused() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -212,6 +220,7 @@ fn a_budget_that_is_no_number_is_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_comes_back() {
     if lacks(&[Need::Namespaces, Need::Node]) {
         return;
@@ -223,6 +232,7 @@ fn node_comes_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_java_and_databases_come_back() {
     use Need::{Etcd, Java, MariaDb, Namespaces, PostgreSql, Redis, Sentinel};
     if lacks(&[Namespaces, Java, Redis, Sentinel, Etcd, PostgreSql, MariaDb]) {
@@ -249,6 +259,7 @@ fn tier_all_java_and_databases_come_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_snapshot_is_left_when_wrack_is_killed() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -276,6 +287,7 @@ fn no_snapshot_is_left_when_wrack_is_killed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tier_all_a_guided_sweep_branches_and_a_branch_runs_by_itself() {
     if lacks(&[Need::Namespaces]) {
         return;

@@ -15,6 +15,7 @@ fn compile(folder: &TempDir, arguments: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn threads_that_spin_are_preempted_at_times_that_repeat() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -35,7 +36,8 @@ fn threads_that_spin_are_preempted_at_times_that_repeat() {
 }
 
 #[test]
-fn tier_ci_a_snapshot_saves_a_thread_that_never_stops_spinning() {
+#[ignore = "slow"]
+fn a_snapshot_saves_a_thread_that_never_stops_spinning() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -55,6 +57,7 @@ fn tier_ci_a_snapshot_saves_a_thread_that_never_stops_spinning() {
 /// It takes 10 s to find a loop, so one sweep shows all: one thread gets through a loop that counts during the start,
 /// and another thread after the restore, with only one further attempt. Then comes a loop that is too long.
 #[test]
+#[ignore = "slow"]
 fn tier_all_a_loop_that_counts_is_preempted_and_one_that_is_too_long_is_named() {
     if lacks(&[Need::Namespaces]) {
         return;

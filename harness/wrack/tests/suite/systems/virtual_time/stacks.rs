@@ -60,7 +60,8 @@ fn check_against_itself(folder: &TempDir, frames: usize) {
 }
 
 #[test]
-fn tier_ci_places_in_c_have_their_lines_and_a_failpoint_crashes_at_one() {
+#[ignore = "slow"]
+fn places_in_c_have_their_lines_and_a_failpoint_crashes_at_one() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -110,6 +111,7 @@ fn tier_ci_places_in_c_have_their_lines_and_a_failpoint_crashes_at_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_program_without_symbols_is_said_to_lack_them() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -122,6 +124,7 @@ fn a_program_without_symbols_is_said_to_lack_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_program_that_was_started_through_a_link_has_the_name_of_the_link() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -134,6 +137,7 @@ fn a_program_that_was_started_through_a_link_has_the_name_of_the_link() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_library_of_rust_is_skipped_and_an_idle_member_names_its_last_place() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -155,6 +159,7 @@ fn the_library_of_rust_is_skipped_and_an_idle_member_names_its_last_place() {
 
 /// `WRACK_PYTHONS` can name further interpreters, with spaces between them.
 #[test]
+#[ignore = "slow"]
 fn the_frames_of_python_are_those_of_its_own_traceback() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -174,6 +179,7 @@ fn the_frames_of_python_are_those_of_its_own_traceback() {
 
 /// `WRACK_JAVAS` can name further JVMs.
 #[test]
+#[ignore = "slow"]
 fn the_frames_of_java_are_those_of_its_own_trace_and_compiling_adds_no_place() {
     if lacks(&[Need::Namespaces, Need::Java]) {
         return;
@@ -192,6 +198,7 @@ fn the_frames_of_java_are_those_of_its_own_trace_and_compiling_adds_no_place() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_names_its_functions_with_flags_and_the_files_of_its_pool_without() {
     if lacks(&[Need::Namespaces, Need::Node]) {
         return;
@@ -213,6 +220,7 @@ fn node_names_its_functions_with_flags_and_the_files_of_its_pool_without() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_bytecode_cache_has_no_call_sites_but_a_write_ahead_log_has() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -230,6 +238,7 @@ while True: cache(); append(); time.sleep(0.5)";
 }
 
 #[test]
+#[ignore = "slow"]
 fn stripped_go_has_functions_and_lines_and_all_members_have_the_same_places() {
     if lacks(&[Need::Namespaces, Need::Etcd]) {
         return;

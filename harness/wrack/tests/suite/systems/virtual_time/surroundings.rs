@@ -20,6 +20,7 @@ const WRITES: &str = "import os\n\
     open(__file__ + '.mark', 'w').close()\n";
 
 #[test]
+#[ignore = "slow"]
 fn writes_outside_last_for_the_run_and_those_beside_the_description_are_named() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -67,6 +68,7 @@ print("addresses", private, id(__import__("ssl")), sys.getallocatedblocks(), flu
 "#;
 
 #[test]
+#[ignore = "slow"]
 fn large_mappings_have_the_same_addresses_for_every_user_and_file_system() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -89,6 +91,7 @@ fn large_mappings_have_the_same_addresses_for_every_user_and_file_system() {
 
 /// This test inherits the variables that Cargo also sets for `cargo wrack-systems`.
 #[test]
+#[ignore = "slow"]
 fn members_inherit_the_library_path_of_the_user_but_not_that_of_cargo() {
     if lacks(&[Need::Namespaces]) {
         return;
@@ -126,6 +129,7 @@ fn check_out(folder: &Path, libraries: [&str; 4]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_seed_repeats_for_another_user_in_another_folder_with_another_session() {
     if lacks(&[Need::Namespaces]) {
         return;

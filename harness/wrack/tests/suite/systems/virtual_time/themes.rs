@@ -25,7 +25,8 @@ fn search(folder: &TempDir, code: i32, part: &str) {
 }
 
 #[test]
-fn tier_ci_a_search_reaches_an_expiry_of_half_an_hour_unless_a_bound_prevents_it() {
+#[ignore = "slow"]
+fn a_search_reaches_an_expiry_of_half_an_hour_unless_a_bound_prevents_it() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

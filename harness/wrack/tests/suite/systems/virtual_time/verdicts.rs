@@ -59,7 +59,8 @@ impl Case {
 }
 
 #[test]
-fn tier_ci_an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_forbid() {
+#[ignore = "slow"]
+fn an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_forbid() {
     let Some(case) = Case::crashed("stumbles") else { return };
     let finding = "finding";
     case.run(0, &format!("{finding}: n1 exited with code 1"))
@@ -81,7 +82,8 @@ fn tier_ci_an_exit_after_a_fault_is_a_finding_that_a_description_can_accept_or_f
 }
 
 #[test]
-fn tier_ci_pages_are_noticed_and_can_be_followed() {
+#[ignore = "slow"]
+fn pages_are_noticed_and_can_be_followed() {
     let Some(case) = Case::new("pages 7", "") else { return };
     case.run(65, "no read returns more than 7 of");
     case.sweep(65, "follow them with `next_page`");
@@ -98,6 +100,7 @@ fn tier_ci_pages_are_noticed_and_can_be_followed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cas_that_a_client_program_fails_is_no_outage() {
     let Some(case) = Case::new("plain", "") else { return };
     let program = "import json, sys\nfor one in map(json.loads, sys.stdin):\n    \

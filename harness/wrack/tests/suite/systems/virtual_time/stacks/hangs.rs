@@ -22,7 +22,8 @@ fn cause(proxy_mode: &str, code_in_store: &str) -> String {
 }
 
 #[test]
-fn tier_ci_a_hang_in_an_event_loop_shows_no_thread_of_a_healthy_store() {
+#[ignore = "slow"]
+fn a_hang_in_an_event_loop_shows_no_thread_of_a_healthy_store() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -35,6 +36,7 @@ fn tier_ci_a_hang_in_an_event_loop_shows_no_thread_of_a_healthy_store() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hang_behind_a_proxy_shows_the_threads_of_the_store() {
     if lacks(&[Need::Namespaces]) {
         return;
