@@ -23,12 +23,12 @@ impl Traffic {
     }
 
     /// The share of the failures that the objective allows for these requests, in millionths.
-    pub fn share_of_run(self, budget: Alerting) -> u128 {
+    pub(crate) fn share_of_run(self, budget: Alerting) -> u128 {
         budget.share_of_allowed_failures(self.failed, self.requests)
     }
 
     /// The share of the whole period's budget at the same request rate, as a percentage.
-    pub fn percent_of_period(self, budget: Alerting) -> String {
+    pub(crate) fn percent_of_period(self, budget: Alerting) -> String {
         text::share_used(budget.share_spent(self.failed, self.requests, self.length_ns).into())
     }
 }

@@ -52,11 +52,11 @@ impl Clock {
         if self.is_at_end() { self.now_ns } else { self.now_ns - self.now_ns % TICK_NS }
     }
 
-    pub fn is_at_end(&self) -> bool {
+    pub(crate) fn is_at_end(&self) -> bool {
         self.now_ns == self.span_ns.1
     }
 
-    pub fn set_timed(&mut self, is_timed: bool) {
+    pub(crate) fn set_timed(&mut self, is_timed: bool) {
         self.is_timed = is_timed;
     }
 
@@ -78,7 +78,7 @@ impl Clock {
     }
 
     /// Tells the team of an exercise how simulated time relates to its own.
-    pub fn slowdown_note(&self) -> Option<String> {
+    pub(crate) fn slowdown_note(&self) -> Option<String> {
         let slowdown = self.slowdown();
         (slowdown > 1).then(|| {
             format!("All times are simulated: one second takes {slowdown} s on your watch.")

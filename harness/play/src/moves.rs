@@ -156,12 +156,12 @@ impl Move {
         })
     }
 
-    pub fn is_fault(&self) -> bool {
+    pub(crate) fn is_fault(&self) -> bool {
         matches!(self.section(), Some((Kind::Fault(_), _)))
     }
 
     /// How long a responder needs for it in an exercise. Fixing hardware takes longer than running a command.
-    pub fn effort_ns(&self) -> u64 {
+    pub(crate) fn effort_ns(&self) -> u64 {
         match self {
             _ if self.is_fault() => 0,
             Self::Repair { part: Part::Host, .. } => 20 * SECOND,
@@ -211,7 +211,7 @@ impl TimedMove {
     }
 
     /// Whether the player has made it, and has not ended it, by this time.
-    pub fn stands_at(&self, ns: u64) -> bool {
+    pub(crate) fn stands_at(&self, ns: u64) -> bool {
         self.at_ns <= ns && self.until_ns.is_none_or(|until_ns| ns < until_ns)
     }
 }

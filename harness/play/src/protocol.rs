@@ -37,7 +37,7 @@ pub(crate) struct View {
 
 impl View {
     /// The time that the page shows, which is never in the future.
-    pub fn shown_ns(&self, now_ns: u64) -> u64 {
+    pub(crate) fn shown_ns(&self, now_ns: u64) -> u64 {
         self.at_ms.map_or(now_ns, |ms| ms.saturating_mul(MILLISECOND).min(now_ns))
     }
 }
@@ -162,7 +162,7 @@ pub(crate) struct Download {
 }
 
 impl Command {
-    pub fn to_json(&self) -> String {
+    pub(crate) fn to_json(&self) -> String {
         serde_json::to_string(self).expect("a command is plain data")
     }
 

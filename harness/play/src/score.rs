@@ -174,7 +174,7 @@ impl Score {
     }
 
     /// Whether the run has no symptom after this time.
-    pub fn is_calm_after(&self, ns: u64) -> bool {
+    pub(crate) fn is_calm_after(&self, ns: u64) -> bool {
         self.mitigation.is_calm_after(ns)
     }
 
@@ -307,7 +307,7 @@ fn split_strays(symptoms: &[Symptom], calm_ns_min: u64) -> (&[Symptom], &[Sympto
 
 impl Mitigation {
     /// Whether there is no symptom after this time.
-    pub fn is_calm_after(self, ns: u64) -> bool {
+    pub(crate) fn is_calm_after(self, ns: u64) -> bool {
         self == Self::NoSymptom || matches!(self, Self::At(own_ns) if own_ns <= ns)
     }
 

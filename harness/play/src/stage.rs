@@ -172,7 +172,7 @@ impl Stage {
     }
 
     /// Runs another scenario of the same system, with the same seed.
-    pub fn run_instead(&self, scenario: &Scenario) -> Result<Outcome, Refusal> {
+    pub(crate) fn run_instead(&self, scenario: &Scenario) -> Result<Outcome, Refusal> {
         if self.requests_expected(&[]) > REQUESTS_MAX {
             return Err(too_long(&text::counted(REQUESTS_MAX, "requests")));
         }
@@ -226,14 +226,14 @@ impl Stage {
     }
 
     /// The first time from this one on at which a responder is free for another action.
-    pub fn next_free_ns(&self, moves: &[TimedMove], now_ns: u64) -> u64 {
+    pub(crate) fn next_free_ns(&self, moves: &[TimedMove], now_ns: u64) -> u64 {
         let mut busy_until_ns = Vec::from_iter(moves.iter().map(|timed| self.effect_ns(timed)));
         busy_until_ns.sort_unstable();
         busy_until_ns.into_iter().nth_back(RESPONDERS - 1).map_or(now_ns, |ns| ns.max(now_ns))
     }
 
     /// The kind of a move that is an action.
-    pub fn action_kind(&self, what: &Move) -> Option<ActionKind> {
+    pub(crate) fn action_kind(&self, what: &Move) -> Option<ActionKind> {
         match what.section() {
             Some((Kind::Action(kind), _)) => Some(kind),
             _ => self.offered(what)?.kind(),
@@ -249,7 +249,7 @@ impl Stage {
     }
 
     /// The moves with this one ended at this time.
-    pub fn with_end(
+    pub(crate) fn with_end(
         &self,
         moves: &[TimedMove],
         index: usize,

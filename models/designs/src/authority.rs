@@ -40,12 +40,12 @@ impl Authority {
         Row { value: self.machine.table.read(key), version }
     }
 
-    pub fn changes_after(&self, version: u64) -> &[Arc<Request>] {
+    pub(crate) fn changes_after(&self, version: u64) -> &[Arc<Request>] {
         self.changes.get(version as usize..).unwrap_or_default()
     }
 
     /// Whether this is a retry of the last command that it has executed for the client.
-    pub fn has_executed(&self, request: &Request) -> bool {
+    pub(crate) fn has_executed(&self, request: &Request) -> bool {
         matches!(self.machine.sessions.recall(request.idempotency), Recall::Answered(_))
     }
 }

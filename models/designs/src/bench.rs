@@ -93,7 +93,7 @@ impl<D: Design> Bench<D> {
     }
 
     /// Delivers a message from another node, and completes the syncs that follow.
-    pub fn receive_and_sync(&mut self, from: u16, peer: D::Peer) -> Sent<D> {
+    pub(crate) fn receive_and_sync(&mut self, from: u16, peer: D::Peer) -> Sent<D> {
         let mut sent = self.receive(from, peer);
         sent.extend(self.synced());
         sent

@@ -42,7 +42,7 @@ impl<'a, R: Clone> Evictable<'a, R> {
     }
 
     /// Drops a share of the entries in each period of the control `evict`, for ever.
-    pub async fn evict_on_control(&self) {
+    pub(crate) async fn evict_on_control(&self) {
         let node = self.node;
         loop {
             node.until(|| node.control(EVICT).is_some()).await;

@@ -26,7 +26,11 @@ pub const SEEDS: std::ops::Range<u64> = 0..5;
 
 /// Checks that each operation of the reference takes effect once with crashes at any failpoint, and that at
 /// least `ok` of 400 succeed. `check` gets each run and its name.
-pub fn check_failpoints<D: Design>(function: &'static str, ok: usize, check: fn(&Outcome, &str)) {
+pub(crate) fn check_failpoints<D: Design>(
+    function: &'static str,
+    ok: usize,
+    check: fn(&Outcome, &str),
+) {
     for failpoint in D::INFO.failpoints.iter().map(|point| point.name) {
         for seed in SEEDS {
             let outcome = TestRun { function, variant: "reference", failpoint, seed }.run::<D>();

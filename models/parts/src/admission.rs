@@ -60,7 +60,7 @@ impl Admission {
     }
 
     /// Puts the workers to use that an operator has added.
-    pub fn adopt_workers(&self, process: &Process<'_>) {
+    pub(crate) fn adopt_workers(&self, process: &Process<'_>) {
         if let Some(workers) = process.deployment.workers(process.id()) {
             self.workers.resize(workers);
         }

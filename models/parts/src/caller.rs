@@ -136,7 +136,7 @@ impl<'a> Caller<'a> {
     }
 
     /// Makes a call that belongs to no request.
-    pub async fn call_alone(
+    pub(crate) async fn call_alone(
         &self,
         link: usize,
         policy: &CallPolicy,

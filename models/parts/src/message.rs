@@ -12,9 +12,9 @@ use crate::process::Connection;
 use crate::store::DesignMessage;
 
 /// The tag of the calls that belong to no request and no job, such as health checks.
-pub const HOUSEKEEPING: u64 = u64::MAX;
+pub(crate) const HOUSEKEEPING: u64 = u64::MAX;
 /// The tags of background jobs start here, above the id of any operation.
-pub const FIRST_JOB: u64 = 1 << 62;
+pub(crate) const FIRST_JOB: u64 = 1 << 62;
 
 /// Whether a tag belongs to the request of a user.
 pub fn is_of_user(operation: u64) -> bool {
@@ -108,7 +108,7 @@ pub struct Event {
 
 impl Call {
     /// The request of a user, as a call.
-    pub fn from_user(request: Arc<Request>) -> Self {
+    pub(crate) fn from_user(request: Arc<Request>) -> Self {
         let origin = request.tag.operation();
         Self {
             request,
@@ -122,7 +122,7 @@ impl Call {
 }
 
 /// The request in a message, so that the engine can refuse its connection.
-pub fn request_in(message: &Message) -> Option<&Request> {
+pub(crate) fn request_in(message: &Message) -> Option<&Request> {
     match message {
         Wire::Request(request) | Wire::Peer(Peer::Call(Call { request, .. })) => Some(request),
         _ => None,

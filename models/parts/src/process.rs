@@ -188,13 +188,13 @@ impl<'a> Process<'a> {
     }
 
     /// Waits for as long as it is a spare replica, or a new one that is still starting.
-    pub async fn until_in_service(&self) {
+    pub(crate) async fn until_in_service(&self) {
         while !self.deployment.is_in_service(self.id()) {
             self.sleep(SPARE_NS).await;
         }
     }
 
-    pub fn begin_work(&self) -> InProgress<'_> {
+    pub(crate) fn begin_work(&self) -> InProgress<'_> {
         InProgress::new(&self.in_progress)
     }
 
@@ -209,7 +209,7 @@ impl<'a> Process<'a> {
     }
 
     /// Records that a key has had an effect, in case its value is a guess. `position` is the index of the link or endpoint.
-    pub fn rely_on(&self, key: GuessedKey, position: usize) {
+    pub(crate) fn rely_on(&self, key: GuessedKey, position: usize) {
         self.deployment.rely_on(GuessPlace { key, part: self.part_id, position });
     }
 
@@ -275,7 +275,7 @@ impl<'a> Process<'a> {
     }
 
     /// Picks a duration.
-    pub fn pick_ns(&self, latency: &Latency) -> u64 {
+    pub(crate) fn pick_ns(&self, latency: &Latency) -> u64 {
         self.random(|stream| match latency {
             Latency::Delay(delay) => stream.delay(delay),
             Latency::Quantiles(points) => {
@@ -290,7 +290,7 @@ impl<'a> Process<'a> {
     }
 
     /// Reports that the node has this role from now on.
-    pub fn report_role(&self, role: &str, epoch: u64) {
+    pub(crate) fn report_role(&self, role: &str, epoch: u64) {
         self.note(Fact::Role { role: self.architecture().role_name(self.part, role), epoch });
     }
 }
@@ -311,7 +311,7 @@ pub struct Outgoing {
 
 impl Outgoing {
     /// A call that belongs to no request and no job.
-    pub fn housekeeping(function: &str, command: Command) -> Self {
+    pub(crate) fn housekeeping(function: &str, command: Command) -> Self {
         let request = Request {
             tag: wrack_sim::Tag::of(HOUSEKEEPING),
             client: NodeId::default(),

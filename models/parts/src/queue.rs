@@ -17,7 +17,7 @@ use crate::message::{Call, Command, Event, Peer, is_of_user};
 use crate::process::Process;
 
 /// How long a consumer waits for an event before it learns that there is none.
-pub const LONG_POLL_NS: u64 = SECOND;
+pub(crate) const LONG_POLL_NS: u64 = SECOND;
 
 #[derive(Serialize, Deserialize)]
 enum Record {
@@ -50,7 +50,7 @@ struct Consumer {
 }
 
 /// The names by which facts refer to the backlog of each consumer of a queue.
-pub fn backlog_names(architecture: &Architecture, queue: PartId) -> Vec<SmolStr> {
+pub(crate) fn backlog_names(architecture: &Architecture, queue: PartId) -> Vec<SmolStr> {
     let part = architecture.part(queue);
     let PartKind::Queue(settings) = &part.kind else { return Vec::new() };
     if settings.consumers.len() == 1 {

@@ -38,7 +38,7 @@ impl Slots {
     }
 
     /// Takes a slot if one is free and no task waits for it.
-    pub fn try_take(&self) -> Option<Slot<'_>> {
+    pub(crate) fn try_take(&self) -> Option<Slot<'_>> {
         (self.taken() < self.count.get() && self.waiting() == 0).then(|| self.occupy())
     }
 

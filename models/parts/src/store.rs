@@ -135,7 +135,7 @@ impl StoreNode {
     }
 
     /// Passes on the requests that the process has admitted.
-    pub fn take_over_requests(&mut self, cx: &mut Cx<'_>) {
+    pub(crate) fn take_over_requests(&mut self, cx: &mut Cx<'_>) {
         for request in self.host.handover.admitted.take() {
             self.on_request(&request, cx);
         }

@@ -55,7 +55,7 @@ fn lines_of_parts(run: &Run, map: &ServiceMap, busiest_first: &[&NodeUsage]) -> 
 }
 
 /// The line of the busiest node, if it was busy enough for queues to matter.
-pub fn bottleneck(run: &Run) -> Option<String> {
+pub(crate) fn bottleneck(run: &Run) -> Option<String> {
     let busiest = *run.usage.busiest().first()?;
     let is_busy = busiest.total.utilisation_per_million() >= 500_000 || busiest.total.shed > 0;
     (is_busy || !busiest.overloads.is_empty()).then(|| line(run, busiest))

@@ -103,7 +103,7 @@ fn summed_over(judgement: &Judgement) -> String {
 }
 
 /// `4 of 5 keys violate it`, if the checker has counted them among several.
-pub fn violating_keys(judgement: &Judgement) -> Option<String> {
+pub(crate) fn violating_keys(judgement: &Judgement) -> Option<String> {
     let broken = *judgement.examined.get(BROKEN_KEYS).filter(|broken| **broken > 0)?;
     let all = *judgement.examined.get("keys").filter(|all| **all > 1)?;
     let verb = if broken == 1 { "violates" } else { "violate" };

@@ -46,7 +46,7 @@ pub(crate) fn has_failed(run: &Run, name: &str) -> bool {
 }
 
 /// The last lines of output of the first test that failed in the last run.
-pub fn last_lines(run: &Run, count: usize) -> &[SmolStr] {
+pub(crate) fn last_lines(run: &Run, count: usize) -> &[SmolStr] {
     let last = run.events.iter().rev().find_map(Event::test_run);
     let lines =
         last.and_then(|last| last.failures.first()).map_or(&[][..], |failure| &failure.lines);

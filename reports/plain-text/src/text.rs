@@ -13,7 +13,7 @@ pub const REFERENCE: &str = "reference";
 /// Maximum length of a label, value or name.
 pub const LABEL_CHARS_MAX: usize = 48;
 /// Maximum length of a paragraph.
-pub const PARAGRAPH_CHARS_MAX: usize = 4_000;
+pub(crate) const PARAGRAPH_CHARS_MAX: usize = 4_000;
 
 /// Writes a count with thousands separators: `3,012`.
 pub fn count(number: u64) -> String {

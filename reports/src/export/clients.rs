@@ -27,7 +27,7 @@ impl<'a> Clients<'a> {
     }
 
     /// The region in which the scenario places the client with this index.
-    pub fn home_region(&self, client: u32) -> Option<&'a str> {
+    pub(crate) fn home_region(&self, client: u32) -> Option<&'a str> {
         self.regions.get(self.names.get(client as usize)?.as_str()).copied()
     }
 

@@ -49,7 +49,7 @@ impl Ticks {
     }
 
     /// Cumulative counts: the number of `times` up to each sampling time.
-    pub fn cumulate(&self, times: impl Iterator<Item = u64>) -> Vec<u64> {
+    pub(crate) fn cumulate(&self, times: impl Iterator<Item = u64>) -> Vec<u64> {
         self.sum(times.map(|ns| (ns, 1)))
     }
 

@@ -54,7 +54,7 @@ impl Board {
     }
 
     /// For a page that has its own list of events.
-    pub fn without_changes(self) -> Self {
+    pub(crate) fn without_changes(self) -> Self {
         Self { changes: Vec::new(), ..self }
     }
 }

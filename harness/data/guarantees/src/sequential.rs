@@ -222,7 +222,7 @@ impl ModelError {
     }
 
     /// The error for an initial value that the model `M` does not accept.
-    pub fn wrong_initial<M: Model>(initial: &Value) -> Self {
+    pub(crate) fn wrong_initial<M: Model>(initial: &Value) -> Self {
         Self::WrongInitial { model: M::INFO.name, initial: initial.clone() }
     }
 

@@ -18,7 +18,7 @@ pub const TIMEOUT: &str = "timeout";
 /// The last attempt could not connect in time.
 pub const CONNECT_TIMEOUT: &str = "the connection timed out";
 /// The last call to a tokio service did not return in time.
-pub const CALL_TIMEOUT: &str = "the call timed out";
+pub(crate) const CALL_TIMEOUT: &str = "the call timed out";
 
 /// An operator's `shed-load` rejected the request before it reached a node.
 pub const SHED: &str = "shed by the operator";

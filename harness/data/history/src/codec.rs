@@ -36,7 +36,7 @@ pub const FORMAT: &str = "wrack-history";
 /// The version that is written, and the newest that can be read.
 pub const VERSION: u32 = 1;
 /// Longest accepted line.
-pub const LINE_BYTES_MAX: usize = 1 << 24;
+pub(crate) const LINE_BYTES_MAX: usize = 1 << 24;
 
 /// One event of a history.
 #[derive(Clone, Debug, PartialEq)]
@@ -207,7 +207,7 @@ impl<W: Write> Writer<W> {
     }
 
     /// Starts a history whose first line contains its `truth`.
-    pub fn with_truth(mut to: W, truth: Option<Truth>) -> io::Result<Self> {
+    pub(crate) fn with_truth(mut to: W, truth: Option<Truth>) -> io::Result<Self> {
         line(&mut to, &Header { format: FORMAT.into(), version: VERSION, truth })?;
         Ok(Self { to, operations: 0, buffer: Vec::new() })
     }

@@ -21,7 +21,7 @@ fn is_of_broker(function: &Function) -> bool {
 }
 
 /// Whether a dequeue says that it abandons its message.
-pub fn abandons(Operation { function, argument, result, .. }: &Operation) -> bool {
+pub(crate) fn abandons(Operation { function, argument, result, .. }: &Operation) -> bool {
     function == "dequeue" && *argument == ABANDON.into() && argument != result
 }
 

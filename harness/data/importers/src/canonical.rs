@@ -7,7 +7,7 @@ use super::transactions;
 use super::vocabulary::{Function, Gives, Takes, part};
 
 /// Converts argument and result to the form that the model expects.
-pub fn canonical(operation: &mut Operation, function: &Function) -> Result<(), String> {
+pub(crate) fn canonical(operation: &mut Operation, function: &Function) -> Result<(), String> {
     let abandons = super::broker::abandons(operation);
     let (argument, result) = (&mut operation.argument, &mut operation.result);
     match function.takes {

@@ -40,7 +40,7 @@ impl Written {
     }
 
     /// The nanoseconds of this time if numbers have this unit; `None` beyond 292 years.
-    pub fn in_unit(self, unit_ns: u64) -> Option<u64> {
+    pub(crate) fn in_unit(self, unit_ns: u64) -> Option<u64> {
         let fraction = match self {
             Self::Date(ns, _) | Self::Ns(ns) => return Some(ns),
             Self::Decimal(_, billionths) => u64::from(billionths) * unit_ns / SECOND,
@@ -61,7 +61,7 @@ const NO_TIME: [&str; 9] =
 ///
 /// Bounds: from 1970 on, with nine decimal places.
 /// Errors: the text is not a time, or more text follows the time.
-pub fn of_event(text: &str) -> Result<Option<Written>, String> {
+pub(crate) fn of_event(text: &str) -> Result<Option<Written>, String> {
     if let Ok(count) = text.parse() {
         return Ok((count < NEVER).then_some(Written::Count(count)));
     }
@@ -121,7 +121,7 @@ pub fn date(text: &str) -> Option<u64> {
 const LATE_NS: u64 = 3_600 * SECOND;
 
 /// Makes times relative to the first one if they start late, and says so.
-pub fn count_from_first(history: &mut History) -> Option<Assumption> {
+pub(crate) fn count_from_first(history: &mut History) -> Option<Assumption> {
     let first = moments(history).map(|one| one.ns).min().filter(|first| *first > LATE_NS)?;
     moments(history).for_each(|one| one.ns -= first);
     let seconds = format!("{}.{:09}", first / SECOND, first % SECOND);

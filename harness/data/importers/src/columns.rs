@@ -139,7 +139,7 @@ impl Columns {
     }
 
     /// Errors: `--field` gives a meaning to a name that does not occur. A run can be without errors.
-    pub fn has_all_given(&self) -> Result<(), Stop> {
+    pub(crate) fn has_all_given(&self) -> Result<(), Stop> {
         let occurs = |name: &str| self.all.iter().any(|one| one.name.eq_ignore_ascii_case(name));
         let mut given = self.layout.fields.iter().filter(|(field, _)| *field != Field::Error);
         let Some((_, name)) = given.find(|(_, name)| !occurs(name)) else { return Ok(()) };
@@ -200,11 +200,11 @@ impl Columns {
 }
 
 impl Column {
-    pub fn use_as(&mut self, field: Field) {
+    pub(crate) fn use_as(&mut self, field: Field) {
         self.used |= 1 << field as u32;
     }
 
-    pub fn is_used_as(&self, field: Field) -> bool {
+    pub(crate) fn is_used_as(&self, field: Field) -> bool {
         self.used & (1 << field as u32) != 0
     }
 
@@ -240,7 +240,7 @@ pub fn option(meaning: &str, name: &str) -> String {
 }
 
 /// Whether the start of a text has a word such as "timeout".
-pub fn tells_failure(text: &str) -> bool {
+pub(crate) fn tells_failure(text: &str) -> bool {
     const WORDS: [&[u8]; 7] =
         [b"timeout", b"timed out", b"deadline", b"error", b"fail", b"abort", b"refused"];
     const BYTES_MAX: usize = 100;

@@ -34,7 +34,7 @@ pub fn is_json(head: &[u8]) -> bool {
 }
 
 /// Whether the text is in the `.hist` notation. The first line that is not a comment decides.
-pub fn is_notation(head: &[u8]) -> bool {
+pub(crate) fn is_notation(head: &[u8]) -> bool {
     let lines = head.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
     let first = lines.into_iter().find(|line| !line.is_empty() && !line.starts_with(b"//"));
     first.is_some_and(|line| {
@@ -139,7 +139,7 @@ pub fn read_json(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(),
 }
 
 /// Reads the `.hist` notation line by line.
-pub fn read_notation(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
+pub(crate) fn read_notation(source: &mut Source<'_>, recorder: &mut Recorder) -> Result<(), Stop> {
     let (mut transactions, mut session, mut line) = (Vec::new(), 0_u32, Vec::new());
     while let Some(place) = source.line(&mut line)? {
         let text = utf8(&line, place)?.trim_end();

@@ -116,7 +116,7 @@ impl<'f> Reader<'f> {
     /// skipped.
     ///
     /// Errors: the end of the value cannot be found.
-    pub fn value_or_reason(&mut self) -> Result<Result<Value, Stop>, Stop> {
+    pub(crate) fn value_or_reason(&mut self) -> Result<Result<Value, Stop>, Stop> {
         let (at, elements, depth) = (self.at, self.elements.len(), self.depth);
         let value = self.value();
         if value.is_err() {

@@ -11,7 +11,7 @@ use super::Stop;
 use super::source::{Place, Source};
 
 /// Largest accepted size of one operation.
-pub const FORM_BYTES_MAX: usize = 1 << 24;
+pub(crate) const FORM_BYTES_MAX: usize = 1 << 24;
 
 const CLOSE_IT: &str = "look for a missing quotation mark or closing bracket";
 
@@ -64,7 +64,7 @@ impl<'s, 'a> Forms<'s, 'a> {
     }
 
     /// The next operation's text, or `None` at the end.
-    pub fn next_form(&mut self) -> Result<Option<Form<'_>>, Stop> {
+    pub(crate) fn next_form(&mut self) -> Result<Option<Form<'_>>, Stop> {
         let mut discards = 0_u64;
         loop {
             let Some(byte) = self.next_byte()? else {
@@ -261,7 +261,7 @@ impl<'s, 'a> Forms<'s, 'a> {
 }
 
 /// The text after the opening bracket of the first JSON object, which can be in an array.
-pub fn first_object(head: &[u8]) -> Option<&[u8]> {
+pub(crate) fn first_object(head: &[u8]) -> Option<&[u8]> {
     let head = head.trim_ascii_start();
     let head = head.strip_prefix(b"[").unwrap_or(head).trim_ascii_start();
     head.strip_prefix(b"{").map(<[u8]>::trim_ascii_start)
@@ -277,7 +277,7 @@ pub fn utf8(bytes: &[u8], place: Place) -> Result<&str, Stop> {
 
 /// Whether a byte ends a word in EDN.
 #[inline]
-pub fn is_boundary(byte: u8) -> bool {
+pub(crate) fn is_boundary(byte: u8) -> bool {
     static BOUNDARIES: Bytes = Bytes::of(b" \t\n\x0c\r,\";()[]{}");
     BOUNDARIES.has(byte)
 }

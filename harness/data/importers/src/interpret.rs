@@ -116,7 +116,7 @@ pub fn interpret(
 }
 
 /// Assumptions that apply to every file.
-pub fn first_assumptions(format: &Format, model: &str, initial: &Value) -> Vec<Assumption> {
+pub(crate) fn first_assumptions(format: &Format, model: &str, initial: &Value) -> Vec<Assumption> {
     let start = match initial {
         Value::Nil => "every object starts with the initial value of the model".to_owned(),
         initial => format!("every object starts at {initial}"),

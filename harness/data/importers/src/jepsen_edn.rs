@@ -156,7 +156,7 @@ pub fn read_kind(reader: &mut Reader<'_>) -> Result<Kind, Stop> {
 }
 
 /// Reads the process: a number or a name.
-pub fn read_subject(reader: &mut Reader<'_>) -> Result<Subject, Stop> {
+pub(crate) fn read_subject(reader: &mut Reader<'_>) -> Result<Subject, Stop> {
     let at = reader.next_word();
     let process = |text| whole(text).and_then(|number| u32::try_from(number).ok());
     let subject = match reader.required_token()? {
@@ -177,7 +177,7 @@ pub fn read_subject(reader: &mut Reader<'_>) -> Result<Subject, Stop> {
 
 /// Reads the function, and returns an error if it is not a name. The caller ignores the error for a
 /// nemesis, whose functions can have any form.
-pub fn read_function(reader: &mut Reader<'_>) -> Result<(SmolStr, Option<Stop>), Stop> {
+pub(crate) fn read_function(reader: &mut Reader<'_>) -> Result<(SmolStr, Option<Stop>), Stop> {
     let at = reader.next_word();
     let text = reader.skipped()?;
     if let Some(name) = text.strip_prefix(':').filter(|name| !name.starts_with(':')) {

@@ -157,7 +157,7 @@ pub fn from_json<'f, T: Deserialize<'f>>(form: Form<'f>) -> Result<T, Stop> {
 }
 
 /// Like [`from_json`], and notes the keys that `T` does not have.
-pub fn from_wider_json<'f, T: Deserialize<'f>>(
+pub(crate) fn from_wider_json<'f, T: Deserialize<'f>>(
     form: Form<'f>,
     columns: &mut Columns,
 ) -> Result<T, Stop> {

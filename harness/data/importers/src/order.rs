@@ -154,7 +154,7 @@ fn keep_order_of_one(tick: &mut [End]) {
 
 /// Gives an operation a new process if the previous operation of its client may still be open. The
 /// session does not change. Says how many such operations there are.
-pub fn one_at_a_time(operations: &mut [Operation]) -> Option<Assumption> {
+pub(crate) fn one_at_a_time(operations: &mut [Operation]) -> Option<Assumption> {
     let mut free = operations.iter().map(|one| one.process).max().unwrap_or(0);
     let mut clients = FxHashMap::<u32, (u32, usize)>::default();
     let mut count = 0;

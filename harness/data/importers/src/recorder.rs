@@ -97,12 +97,12 @@ pub struct Recorder {
 
 impl Recorder {
     /// Creates a recorder that uses this function for operations without one.
-    pub fn with_implied(implied: Option<&'static str>) -> Self {
+    pub(crate) fn with_implied(implied: Option<&'static str>) -> Self {
         Self { implied, ..Self::default() }
     }
 
     /// Applies what the user states about the file.
-    pub fn with_layout(self, layout: &Layout) -> Self {
+    pub(crate) fn with_layout(self, layout: &Layout) -> Self {
         Self { columns: Columns::new(layout.clone()), clock: Clock::new(layout.unit_ns), ..self }
     }
 
@@ -173,7 +173,7 @@ impl Recorder {
 
     /// Sorts and records the held events, decides what depends on the whole file, and converts all
     /// times to nanoseconds.
-    pub fn end_file(&mut self) -> Result<(), Stop> {
+    pub(crate) fn end_file(&mut self) -> Result<(), Stop> {
         self.indexes = Vec::new();
         if let Some(events) = self.held.take() {
             self.record_held(events)?;

@@ -194,7 +194,7 @@ impl<'a> Source<'a> {
 
     /// Reads compressed data to its end, where the checksum is. Damaged data can look like a mistake
     /// in the text before.
-    pub fn check_rest(&mut self) -> Result<(), Stop> {
+    pub(crate) fn check_rest(&mut self) -> Result<(), Stop> {
         match self.compression.map(|_| io::copy(&mut self.take(REST_BYTES_MAX), &mut io::sink())) {
             Some(Err(error)) => Err(self.damage(error)),
             _ => Ok(()),
@@ -202,7 +202,7 @@ impl<'a> Source<'a> {
     }
 
     /// Errors: the decompressed text is itself a compressed file or an archive.
-    pub fn check_packed(&mut self) -> Result<(), Stop> {
+    pub(crate) fn check_packed(&mut self) -> Result<(), Stop> {
         let head = self.head()?;
         if head.starts_with(&GZIP) || head.starts_with(&ZSTD) {
             let remedy = "decompress it once with `gzip -dc` or `zstd -dc`";

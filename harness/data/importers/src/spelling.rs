@@ -37,7 +37,7 @@ impl Values<'_> {
 
     /// Errors: reads return a 0 that nothing writes, and never nil. Programs in Go and C record a
     /// missing value like this, but it can also be an anomaly.
-    pub fn zero_is_written(&self) -> Result<(), Stop> {
+    pub(crate) fn zero_is_written(&self) -> Result<(), Stop> {
         let zero = &Value::Integer(0);
         match self.read().find(|(_, found)| *found == zero) {
             Some((at, _))
@@ -55,7 +55,7 @@ impl Values<'_> {
 
     /// Errors: a key is both a number and a text, as `7` and `"7"`. Recorders in languages without
     /// types write one key in both ways, but they can also be two keys.
-    pub fn keys_have_one_form(&self) -> Result<(), Stop> {
+    pub(crate) fn keys_have_one_form(&self) -> Result<(), Stop> {
         let keys = || self.operations.iter().map(|one| one.key.as_str());
         let texts: FxHashSet<&str> =
             keys().filter_map(|key| key.strip_prefix('"')?.strip_suffix('"')).collect();
@@ -70,7 +70,7 @@ impl Values<'_> {
 
     /// Errors: the first result of a form that no write has is a written value in a wrapping, or a
     /// word for no value. With `has_siblings`, a list of values is no wrapping.
-    pub fn have_one_form(&self, has_siblings: bool) -> Result<(), Stop> {
+    pub(crate) fn have_one_form(&self, has_siblings: bool) -> Result<(), Stop> {
         let mut seen = Vec::new();
         for (at, found) in self.read().filter(|(_, found)| !found.is_nil()) {
             if seen.contains(&form(found)) {

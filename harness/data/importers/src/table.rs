@@ -35,7 +35,7 @@ pub const FORMAT: Format = Format {
 const TITLE_LINES_MAX: usize = 20;
 
 /// Whether a text starts like a table whose header names at least three fields.
-pub fn has_header(head: &[u8], layout: &Layout) -> bool {
+pub(crate) fn has_header(head: &[u8], layout: &Layout) -> bool {
     header(head, layout).is_some()
 }
 

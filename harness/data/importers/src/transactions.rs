@@ -79,7 +79,7 @@ pub fn answered(objects: Objects, asked: &Value, answer: &Value) -> Result<Value
 ///
 /// Such a history writes each key once, in a separate transaction, and some recorders keep only the
 /// reads. In any other history, a read of a value that was never written is an anomaly.
-pub fn imply_writes(history: &mut History) -> Option<Assumption> {
+pub(crate) fn imply_writes(history: &mut History) -> Option<Assumption> {
     let operations = &mut history.operations;
     let of = |value: &Value, wanted: &str| {
         let micros = value.as_list().unwrap_or_default().iter();

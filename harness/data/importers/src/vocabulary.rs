@@ -106,7 +106,7 @@ impl Vocabulary {
     }
 
     /// The models that support all of these functions.
-    pub fn models_with(foreign: &[&str]) -> impl Iterator<Item = &'static str> {
+    pub(crate) fn models_with(foreign: &[&str]) -> impl Iterator<Item = &'static str> {
         let knows =
             |vocabulary: &&Self| foreign.iter().all(|name| vocabulary.function(name).is_some());
         ALL.iter().filter(knows).map(|vocabulary| vocabulary.model)

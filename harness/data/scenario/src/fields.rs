@@ -92,7 +92,7 @@ impl<'a> Fields<'a> {
     }
 
     /// The table under `key`; reports a mistake if it is missing.
-    pub fn required_section(&mut self, key: &'static str) -> Self {
+    pub(crate) fn required_section(&mut self, key: &'static str) -> Self {
         let mut section = self.section(key);
         if section.table.is_none() && !section.broken {
             let path = key_path(&self.path_of(key));
@@ -162,7 +162,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Reads the value of `key`; reports a mistake if it is missing.
-    pub fn read_required<T>(
+    pub(crate) fn read_required<T>(
         &mut self,
         key: &'static str,
         read: impl Fn(&'a Item<'a>) -> Result<T, ParseError>,
@@ -209,7 +209,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Refuses a key that has no effect here. Earlier releases accepted it, so it is ignored in a scenario that Wrack stored.
-    pub fn refuse_ineffective(&mut self, key: &'static str, why: &str) {
+    pub(crate) fn refuse_ineffective(&mut self, key: &'static str, why: &str) {
         if self.findings.is_stored.get() {
             self.get(key);
         } else {
@@ -276,7 +276,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Reports that `key` is missing.
-    pub fn report_missing(&self, key: &str) {
+    pub(crate) fn report_missing(&self, key: &str) {
         let is_present = self.table.is_some_and(|table| table.contains_key(key));
         if self.broken || is_present && self.findings.count() > 0 {
             return;

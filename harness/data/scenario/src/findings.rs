@@ -23,19 +23,19 @@ impl Findings {
     }
 
     /// Adds these mistakes.
-    pub fn report_all(&self, mistakes: impl IntoIterator<Item = ParseError>) {
+    pub(crate) fn report_all(&self, mistakes: impl IntoIterator<Item = ParseError>) {
         self.mistakes.borrow_mut().extend(mistakes);
     }
 
     /// Removes this line of help from earlier mistakes, because a later one says the same.
-    pub fn withdraw_help(&self, line: &str) {
+    pub(crate) fn withdraw_help(&self, line: &str) {
         for mistake in self.mistakes.borrow_mut().iter_mut() {
             mistake.help.retain(|other| other != line);
         }
     }
 
     /// Records the default that was filled in for the key at `path`.
-    pub fn fill_in(&self, path: String, text: String) {
+    pub(crate) fn fill_in(&self, path: String, text: String) {
         self.defaults.borrow_mut().push((path, text));
     }
 

@@ -57,7 +57,7 @@ impl Form {
 
     /// The declarations of the key at `path`, such as `["invariant", "0", "value"]`. A value with
     /// several forms can have more than one.
-    pub fn keys_at(self, path: &[&str]) -> Vec<Key> {
+    pub(crate) fn keys_at(self, path: &[&str]) -> Vec<Key> {
         let Some((name, rest)) = path.split_first() else { return Vec::new() };
         let unnamed = |form: &Self| Key::optional("", *form, "");
         let key = match self {

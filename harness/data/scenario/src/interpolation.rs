@@ -39,7 +39,7 @@ pub(crate) fn interpolate(text: &str, lookup: Lookup<'_>) -> Result<Interpolated
 
 impl Interpolated {
     /// Errors: a variable that the text demands has no value.
-    pub fn require_demanded(&self) -> Result<(), Unusable> {
+    pub(crate) fn require_demanded(&self) -> Result<(), Unusable> {
         let Some(name) = &self.lacking else { return Ok(()) };
         let title = format!("the variable {name} is required, and has no value");
         Err(Unusable { title, label: "set it in `.env`, or in your environment" })

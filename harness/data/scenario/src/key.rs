@@ -82,7 +82,7 @@ impl Table {
         Self { keys, parameters: &[], included: &[], others: None }
     }
 
-    pub const fn of_parameters(parameters: &'static [ParameterInfo]) -> Self {
+    pub(crate) const fn of_parameters(parameters: &'static [ParameterInfo]) -> Self {
         Self::of(&[]).with_parameters(parameters)
     }
 
@@ -94,12 +94,12 @@ impl Table {
         Self { included, ..self }
     }
 
-    pub const fn with_others(self, form: &'static Form) -> Self {
+    pub(crate) const fn with_others(self, form: &'static Form) -> Self {
         Self { others: Some(form), ..self }
     }
 
     /// Its own keys, its parameters and the keys that it includes.
-    pub fn all_keys(&self) -> Vec<Key> {
+    pub(crate) fn all_keys(&self) -> Vec<Key> {
         let mut keys = self.keys.to_vec();
         keys.extend(self.parameters.iter().map(Key::from));
         for table in self.included {

@@ -42,7 +42,7 @@ impl ParseError {
         self
     }
 
-    pub fn of_absence(mut self) -> Self {
+    pub(crate) fn of_absence(mut self) -> Self {
         self.absence = true;
         self
     }

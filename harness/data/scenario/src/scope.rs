@@ -144,7 +144,7 @@ impl<'a> Scope<'a> {
     }
 
     /// The name under which nodes report a role that the file writes as `PART.ROLE`. Any other name stays as it is.
-    pub fn reported_role(&self, name: SmolStr) -> SmolStr {
+    pub(crate) fn reported_role(&self, name: SmolStr) -> SmolStr {
         let reported = self.architecture.as_ref().and_then(|architecture| {
             let (part, role) = name.split_once('.')?;
             let part = architecture.part(architecture.part_named(part)?);
@@ -154,7 +154,7 @@ impl<'a> Scope<'a> {
     }
 
     /// What a message calls a function of this workload.
-    pub fn function_noun(&self, workload: &WorkloadInfo) -> String {
+    pub(crate) fn function_noun(&self, workload: &WorkloadInfo) -> String {
         if self.has_architecture {
             return "endpoint".into();
         }
@@ -304,7 +304,7 @@ impl<'a> Scope<'a> {
     }
 
     /// The engine of a Rust service; `None` for anything else.
-    pub fn service_engine(&self) -> Option<&'static EngineInfo> {
+    pub(crate) fn service_engine(&self) -> Option<&'static EngineInfo> {
         let design = self.design.filter(|_| self.system.is_none())?;
         let service = self.catalogue.services.iter().find(|(name, _)| *name == design.name);
         service

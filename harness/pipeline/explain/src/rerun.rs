@@ -48,7 +48,7 @@ impl Limit<'_> {
     }
 
     /// How many reruns may be under way at once. A limit measures only the thread that asks it.
-    pub fn parallel_max(self, run: &Run) -> usize {
+    pub(crate) fn parallel_max(self, run: &Run) -> usize {
         let fitting = PARALLEL_OPERATIONS_MAX / run.history.operations.len().max(1);
         match self {
             Self::None => fitting.clamp(1, parallel::threads()),

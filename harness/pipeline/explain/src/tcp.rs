@@ -45,7 +45,7 @@ impl<'a> TcpReruns<'a> {
     }
 
     /// Adds to a cause what its guarantee needs in order to break.
-    pub fn add_finding(&mut self, cause: &mut Cause) {
+    pub(crate) fn add_finding(&mut self, cause: &mut Cause) {
         let anomaly =
             cause.anomalies.first().and_then(|first| self.run.anomalies().nth(*first as usize));
         let holds = |rerun: &Run| {

@@ -85,7 +85,7 @@ pub(crate) struct Budget {
 }
 
 impl Budget {
-    pub fn from_scenario(scenario: &Scenario) -> Self {
+    pub(crate) fn from_scenario(scenario: &Scenario) -> Self {
         let steps = scenario.operations_expected() / OPERATIONS_EACH;
         Self {
             step_ns: (phases(scenario).quiet_end_ns / steps.max(1)).max(MILLISECOND),

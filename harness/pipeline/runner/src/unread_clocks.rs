@@ -41,7 +41,7 @@ pub(crate) struct ClockCounter {
 
 impl ClockCounter {
     /// A counter for each clock that the faults of a scenario change.
-    pub fn for_scenario(scenario: &Scenario) -> Vec<Self> {
+    pub(crate) fn for_scenario(scenario: &Scenario) -> Vec<Self> {
         let is_changed = |clock: &ClockUse| {
             scenario.faults.iter().any(|entry| changed_clock(scenario, entry) == Some(*clock))
         };

@@ -96,7 +96,7 @@ impl<'a> Vacuity<'a> {
     }
 
     /// Why the load was too small or too short, one line each.
-    pub fn too_little(&self) -> Vec<String> {
+    pub(crate) fn too_little(&self) -> Vec<String> {
         let mut doubts = too_little(self.scenario, self.minimum, self.history);
         doubts.extend(self.faults.iter().find_map(|fault| unfinished_deploy(self.scenario, fault)));
         doubts
@@ -380,7 +380,7 @@ pub(crate) fn is_still(history: &History, readers: &Range<u32>) -> bool {
 }
 
 /// Counts the operations that were open during each fault.
-pub fn count_open_operations(history: &History, faults: &mut [ResolvedFault], end_ns: u64) {
+pub(crate) fn count_open_operations(history: &History, faults: &mut [ResolvedFault], end_ns: u64) {
     let open = guards::Open::of(history);
     for fault in faults {
         let Some(injected) = fault.injected_ns else { continue };

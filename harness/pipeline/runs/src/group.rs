@@ -294,7 +294,7 @@ impl Group {
     }
 
     /// Whether the required share of seeds is reached without the inconclusive ones.
-    pub fn has_enough_verdicts(&self) -> bool {
+    pub(crate) fn has_enough_verdicts(&self) -> bool {
         if self.requires_anomaly() {
             return self.unknown.count == 0 || self.quota().is_reached_by(self.found);
         }

@@ -102,7 +102,7 @@ impl Journal {
     }
 
     /// The first sign that the team has noticed the incident.
-    pub fn first_response(&self) -> Option<&Entry> {
+    pub(crate) fn first_response(&self) -> Option<&Entry> {
         use EntryKind::{Acknowledged, Acted, Diagnosed, Looked, Noted};
         self.entries
             .iter()

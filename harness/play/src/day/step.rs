@@ -65,7 +65,7 @@ impl LiveStep {
         Self::with_baseline(step, stage, changes, baseline)
     }
 
-    pub fn with_baseline(
+    pub(crate) fn with_baseline(
         step: &Step,
         stage: Stage,
         changes: Vec<Change>,
@@ -154,7 +154,7 @@ impl LiveStep {
     }
 
     /// The attempt that the post-mortem judges.
-    pub fn scored_attempt(&self) -> Attempt {
+    pub(crate) fn scored_attempt(&self) -> Attempt {
         let current = || Attempt { moves: self.record.moves.clone(), reached_ns: self.now_ns() };
         self.record.scored.clone().unwrap_or_else(current)
     }
@@ -205,7 +205,7 @@ impl LiveStep {
         Ok(())
     }
 
-    pub fn hints_given(&self) -> usize {
+    pub(crate) fn hints_given(&self) -> usize {
         self.record.journal.of(EntryKind::Hinted).count()
     }
 

@@ -17,7 +17,7 @@ const WINDOWS: [usize; 3] = [1, 5, 20];
 /// The number of events by which a noisy measure can always differ.
 pub(super) const STRAY_EVENTS: u64 = 2;
 /// A healthy system fails at most this share of its requests.
-pub const FAILED_PERCENT_MAX: u64 = 5;
+pub(crate) const FAILED_PERCENT_MAX: u64 = 5;
 /// No request is slow unless it takes this much longer than the baseline's 99th percentile.
 const SLOWER_NS_MIN: u64 = 100 * MILLISECOND;
 /// Without an SLO for the event lag, a backlog is a symptom once it is this old, and has this many more events than usual.
@@ -189,7 +189,7 @@ impl Baseline {
 
     /// Whether a run's logs have a new or much more frequent kind of line that one of these nodes wrote, or that names one of them or its part.
     /// Without nodes, any such line counts.
-    pub fn has_new_log_line(
+    pub(crate) fn has_new_log_line(
         &self,
         observation: &Observation,
         nodes: &[NodeIndex],

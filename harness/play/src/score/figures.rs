@@ -9,7 +9,7 @@ use wrack_reports::play::{COMPLAINTS, Figure, Recording};
 
 use super::{Mitigation, Score};
 
-pub const TIME_TO_MITIGATE: &str = "Time to mitigate";
+pub(crate) const TIME_TO_MITIGATE: &str = "Time to mitigate";
 
 /// The columns of a comparison of responses, with a row for each guarantee that any of them violates. Times count from
 /// `origin_ns`.

@@ -30,7 +30,7 @@ pub(crate) struct State {
 
 impl State {
     /// The least pause after a look at this time; 0 unless the run was idle then, and still is.
-    pub fn idle_pause_ns(self, at_ns: u64) -> u64 {
+    pub(crate) fn idle_pause_ns(self, at_ns: u64) -> u64 {
         let idle_ns = at_ns.saturating_sub(self.active_ns + IDLE_AFTER_NS);
         if self.backs_off { idle_ns / PAUSES_PER_IDLE_TIME } else { 0 }
     }
@@ -57,12 +57,12 @@ impl Activity {
     }
 
     /// Without this, the run is never idle or calm. The start of the system is no disturbance.
-    pub fn allow_backoff(&self) {
+    pub(crate) fn allow_backoff(&self) {
         let mut state = self.state();
         (state.backs_off, state.disturbed_ns) = (true, None);
     }
 
-    pub fn note_leader(&self) {
+    pub(crate) fn note_leader(&self) {
         self.state().has_had_leader = true;
     }
 
@@ -72,7 +72,7 @@ impl Activity {
     }
 
     /// A fault, a heal, an exit, a start, a change of a role, or an operation with an unknown outcome.
-    pub fn note_disturbance(&self) {
+    pub(crate) fn note_disturbance(&self) {
         self.note(true);
     }
 

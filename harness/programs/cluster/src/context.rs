@@ -135,7 +135,7 @@ impl SystemContext {
     }
 
     /// This context with another workload.
-    pub fn with_workload(&self, workload: &Workload) -> Self {
+    pub(crate) fn with_workload(&self, workload: &Workload) -> Self {
         Self(Arc::new(Inner { workload: workload.clone(), ..Inner::clone(&self.0) }))
     }
 
@@ -200,7 +200,7 @@ impl SystemContext {
     }
 
     /// The same command for a shell, with placeholders instead of secrets.
-    pub fn command_line(&self, member: usize, command: &str) -> String {
+    pub(crate) fn command_line(&self, member: usize, command: &str) -> String {
         let shown = |word: &String| shell::word(self.mask(&restored(&self.plain(member, word))));
         Vec::from_iter(self.split(member, command).iter().map(shown)).join(" ")
     }
@@ -213,7 +213,7 @@ impl SystemContext {
     }
 
     /// The member at a host with its port. The host is an address or a name.
-    pub fn member_at(&self, server: &str) -> Option<usize> {
+    pub(crate) fn member_at(&self, server: &str) -> Option<usize> {
         let host = server.rsplit_once(':').map_or(server, |(host, _)| host);
         let find = |wanted: &str| {
             let mut members = (0..self.names.len()).filter(|member| {
@@ -252,7 +252,7 @@ impl SystemContext {
         !self.system.addresses.is_empty()
     }
 
-    pub fn is_same_run(&self, other: &Self) -> bool {
+    pub(crate) fn is_same_run(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.began, &other.began)
     }
 
@@ -269,18 +269,18 @@ impl SystemContext {
     }
 
     /// The file with the certificate of the run's authority.
-    pub fn authority_file(&self) -> PathBuf {
+    pub(crate) fn authority_file(&self) -> PathBuf {
         self.work.join("wrack.trust/authority.pem")
     }
 
     /// That file, if a provider is at this host.
-    pub fn authority_of(&self, host: &str) -> Option<String> {
+    pub(crate) fn authority_of(&self, host: &str) -> Option<String> {
         self.system.tls_providers().next()?;
         self.system.kind_of(self.member_at(host)?).provider.as_ref()?;
         Some(self.authority_file().display().to_string())
     }
 
-    pub fn roster(&self) -> MutexGuard<'_, Roster> {
+    pub(crate) fn roster(&self) -> MutexGuard<'_, Roster> {
         self.roster.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -289,7 +289,7 @@ impl SystemContext {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn mismatches(&self) -> MutexGuard<'_, Mismatches> {
+    pub(crate) fn mismatches(&self) -> MutexGuard<'_, Mismatches> {
         self.mismatches.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -49,7 +49,7 @@ impl HttpCall {
     }
 
     /// A query parameter or a field of the body with a name such as `idempotencyKey`.
-    pub fn guess_key_place(&self) -> Option<KeyPlace> {
+    pub(crate) fn guess_key_place(&self) -> Option<KeyPlace> {
         if let Some((name, _)) = self.query.iter().find(|(name, _)| names_key(name)) {
             return Some(KeyPlace::Query(name.clone()));
         }
@@ -68,7 +68,7 @@ pub(crate) fn value_at(body: &Json, path: &str) -> Option<Json> {
 }
 
 /// The field by which an invariant asks a mock for duplicates: `order` in `GET /wrack/calls?repeated=order`.
-pub fn repeated_field(request: &str) -> Option<String> {
+pub(crate) fn repeated_field(request: &str) -> Option<String> {
     let (_, query) = request.split_once(&format!("{OWN}calls?"))?;
     let mut parameters = form_urlencoded::parse(query.as_bytes());
     parameters.find(|(name, _)| name == "repeated").map(|(_, field)| field.into())

@@ -97,7 +97,7 @@ impl Shared {
     }
 
     /// Records an event that can lie in the past.
-    pub fn observe_at(&self, ns: u64, member: usize, kind: EventKind) {
+    pub(crate) fn observe_at(&self, ns: u64, member: usize, kind: EventKind) {
         self.events().push(Event { ns, node: member as u16, kind });
     }
 
@@ -131,7 +131,7 @@ impl Shared {
     }
 
     /// Ends these programs in an orderly way. Returns whether there were any.
-    pub fn close_programs(&self) -> bool {
+    pub(crate) fn close_programs(&self) -> bool {
         let programs = std::mem::take(&mut *self.programs());
         let has_any = !programs.is_empty();
         std::thread::scope(|scope| {
@@ -140,17 +140,17 @@ impl Shared {
         has_any
     }
 
-    pub fn replanned(&self) -> MutexGuard<'_, Vec<Vec<PlannedOperation>>> {
+    pub(crate) fn replanned(&self) -> MutexGuard<'_, Vec<Vec<PlannedOperation>>> {
         self.replanned.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Gives the clients other operations. Each finds its own when it invokes the next one.
-    pub fn replan(&self, operations: &[Operations]) {
+    pub(crate) fn replan(&self, operations: &[Operations]) {
         *self.replanned() = operations.iter().map(|own| own.iter().collect()).collect();
     }
 
     /// Signals that all faults are healed and all clients have stopped. Returns when that was first signalled.
-    pub fn quieten(&self) -> Quiet {
+    pub(crate) fn quieten(&self) -> Quiet {
         if let Some(quiet) = self.quiet() {
             return quiet;
         }
@@ -170,7 +170,7 @@ impl Shared {
     }
 
     /// Signals that the final reads are over.
-    pub fn finish_reads(&self) {
+    pub(crate) fn finish_reads(&self) {
         self.is_read.store(true, Ordering::Relaxed);
         self.activity.wake_all();
     }

@@ -69,7 +69,7 @@ impl Startup {
     /// Starts the system in virtual time.
     ///
     /// Errors: why a run would not begin.
-    pub fn run_supervised(&self, new_plan: NewPlan) -> Result<Started, Refusal> {
+    pub(crate) fn run_supervised(&self, new_plan: NewPlan) -> Result<Started, Refusal> {
         Ok(Started { new_plan, ..self.run(|| net::supervised(&self.subject.system))? })
     }
 

@@ -216,7 +216,7 @@ impl Testbed {
     }
 
     /// The longest time between two calls of [`Self::look_after`].
-    pub fn look_every(&self) -> Duration {
+    pub(crate) fn look_every(&self) -> Duration {
         let usual = self.net.intervals().facts;
         let is_changing = !self.stops.is_empty() || self.has_open_actions();
         let pause = if is_changing { usual } else { self.shared.activity.pause(usual) };
@@ -225,11 +225,11 @@ impl Testbed {
     }
 
     /// Whether an upgrade, a join, a leave or the command of a fault is under way.
-    pub fn has_open_actions(&self) -> bool {
+    pub(crate) fn has_open_actions(&self) -> bool {
         !(self.upgrades.is_done() && self.changes.is_done() && self.background.is_done())
     }
 
-    pub fn attend_links(&mut self) {
+    pub(crate) fn attend_links(&mut self) {
         self.net.attend(&self.context).iter().for_each(|why| self.mishap(why));
     }
 
@@ -269,7 +269,7 @@ impl Testbed {
     }
 
     /// Records a failed command as the outcome of its action. Returns `false` if the fault does not carry out an action.
-    pub fn fail_action(&mut self, fault: FaultHandle, member: usize, error: &str) -> bool {
+    pub(crate) fn fail_action(&mut self, fault: FaultHandle, member: usize, error: &str) -> bool {
         let Some(&action) = self.actions.get(&fault) else { return false };
         self.shared.observe(member, EventKind::ActionFailed { action, error: error.into() });
         self.doubts.extend(ledger::stuck(&self.context).map(Doubt::Unfinished));
@@ -277,7 +277,7 @@ impl Testbed {
     }
 
     /// Records that something went wrong that no fault explains.
-    pub fn mishap(&mut self, what: &str) {
+    pub(crate) fn mishap(&mut self, what: &str) {
         self.doubts.insert(Doubt::Mishap(what.into()));
         // After a failed heal, the system is not to blame for staying down.
         self.doubts.extend(ledger::stuck(&self.context).map(Doubt::Unfinished));

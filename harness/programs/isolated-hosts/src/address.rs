@@ -38,12 +38,12 @@ impl Plan {
     }
 
     /// Whether packets to this address go to every host.
-    pub fn is_for_all(self, address: Ipv4Addr) -> bool {
+    pub(crate) fn is_for_all(self, address: Ipv4Addr) -> bool {
         address.is_multicast() || address.is_broadcast() || address.octets() == [10, 77, 255, 255]
     }
 
     /// The hardware address of a host. It is unique, because some programs derive their own number from it.
-    pub fn hardware(host: NodeId) -> [u8; 6] {
+    pub(crate) fn hardware(host: NodeId) -> [u8; 6] {
         let [high, low] = host.0.to_be_bytes();
         [0x02, b'w', b'r', b'k', high, low]
     }

@@ -67,7 +67,7 @@ impl Check {
     }
 
     /// Notes that some process of the container has exited.
-    pub fn note_exit(&mut self, process: Pid, code: u8) {
+    pub(crate) fn note_exit(&mut self, process: Pid, code: u8) {
         if let Some((_, file)) = self.running.take_if(|(own, _)| *own == process) {
             self.result = Some(Checked { code, output: end_of(file).unwrap_or_default() });
         }

@@ -78,7 +78,7 @@ pub fn check_clocks() -> io::Result<()> {
 }
 
 impl ClockFunctions {
-    pub fn of_this_machine() -> io::Result<Self> {
+    pub(crate) fn of_this_machine() -> io::Result<Self> {
         let unsupported = |why| io::Error::new(io::ErrorKind::Unsupported, why);
         if !cfg!(target_arch = "x86_64") {
             return Err(unsupported("clock steps need an x86-64 processor"));

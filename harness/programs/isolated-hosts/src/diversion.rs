@@ -87,7 +87,7 @@ impl Diversion {
 
 impl Diversions {
     /// The frame as its receiver is to get it, if that differs.
-    pub fn inward(&mut self, frame: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn inward(&mut self, frame: &[u8]) -> Option<Vec<u8>> {
         let Segment { at, from, to, flags } = Segment::of(frame)?;
         let diversion = self.0.get_mut(to.ip())?;
         if flags & (SYN | ACK) == SYN {
@@ -99,7 +99,11 @@ impl Diversions {
         Some(frame)
     }
 
-    pub fn add_hairpin(&mut self, port: u16, [caller, member]: [SocketAddrV4; 2]) -> Option<()> {
+    pub(crate) fn add_hairpin(
+        &mut self,
+        port: u16,
+        [caller, member]: [SocketAddrV4; 2],
+    ) -> Option<()> {
         let diversion = self.0.get_mut(member.ip()).filter(|one| one.port != member.port())?;
         diversion.hairpins.extend([
             ((port, caller), (member.port(), true)),
@@ -122,7 +126,7 @@ impl Diversions {
     }
 
     /// Changes a frame that a host has sent.
-    pub fn outward(&self, frame: &mut [u8]) {
+    pub(crate) fn outward(&self, frame: &mut [u8]) {
         if let Some(Segment { at, from, to, .. }) = Segment::of(frame)
             && let Some(diversion) = self.0.get(from.ip()).filter(|one| one.port == from.port())
             && let Some(meant) = diversion.meant.get(&to)

@@ -58,7 +58,7 @@ pub(crate) struct MountPlan {
 
 impl MountPlan {
     /// Converts the plan into command-line arguments, which precede those of the program.
-    pub fn to_arguments(&self) -> Vec<OsString> {
+    pub(crate) fn to_arguments(&self) -> Vec<OsString> {
         let mut words: Vec<OsString> = vec![
             (&self.name).into(),
             (&self.hosts).into(),

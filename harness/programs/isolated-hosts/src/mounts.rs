@@ -58,7 +58,7 @@ impl Held {
     }
 
     /// Mounts it at a path, which is created if it is missing.
-    pub fn show_at(&self, path: &Path) -> io::Result<()> {
+    pub(crate) fn show_at(&self, path: &Path) -> io::Result<()> {
         if !path.exists() {
             make_place(path, self.0.metadata()?.is_dir()).map_err(|error| at(path, error))?;
         }

@@ -88,7 +88,7 @@ impl Switch {
         self.ring();
     }
 
-    pub fn diversions<T>(&self, work: impl FnOnce(&mut Diversions) -> T) -> T {
+    pub(crate) fn diversions<T>(&self, work: impl FnOnce(&mut Diversions) -> T) -> T {
         work(&mut self.shared.fabric().diversions)
     }
 

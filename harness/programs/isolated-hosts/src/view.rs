@@ -41,7 +41,7 @@ impl View {
     }
 
     /// Moves this thread into the namespace, in which the files of the machine still have their paths.
-    pub fn approach(&self) -> io::Result<()> {
+    pub(crate) fn approach(&self) -> io::Result<()> {
         unshare(CloneFlags::CLONE_FS)?;
         Ok(setns(&self.namespace, CloneFlags::CLONE_NEWNS)?)
     }

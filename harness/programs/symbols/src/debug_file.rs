@@ -33,7 +33,7 @@ pub fn of(program: &Elf, root: &Path, path: &Path) -> Option<(Elf, PathBuf)> {
 }
 
 /// The file with what the debug information at `path` shares with that of other programs.
-pub fn supplement_of(debug: &Elf, root: &Path, path: &Path) -> Option<Elf> {
+pub(crate) fn supplement_of(debug: &Elf, root: &Path, path: &Path) -> Option<Elf> {
     let (name, id) = debug.file.gnu_debugaltlink().ok()??;
     let named = path.parent()?.join(&*String::from_utf8_lossy(name));
     let open = |path: PathBuf| Elf::open(&below(root, &path)).ok();

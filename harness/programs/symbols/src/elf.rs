@@ -59,7 +59,7 @@ impl Elf {
         Some(Section { address: section.address(), bytes: section.data().ok()? })
     }
 
-    pub fn build_id(&self) -> Option<&'static [u8]> {
+    pub(crate) fn build_id(&self) -> Option<&'static [u8]> {
         self.file.build_id().ok()?.filter(|id| !id.is_empty())
     }
 
@@ -80,7 +80,7 @@ impl Elf {
     }
 
     /// The pointer at an address. Some linkers leave 0 there, and its value to the loader.
-    pub fn pointer_at(&self, address: u64) -> Option<u64> {
+    pub(crate) fn pointer_at(&self, address: u64) -> Option<u64> {
         let stored = u64_at(self.bytes_at(address)?, 0)?;
         if stored != 0 {
             return Some(stored);
@@ -91,7 +91,7 @@ impl Elf {
     }
 
     /// The address and the value of each pointer that the loader sets, in the order of the former.
-    pub fn relocations(&self) -> &[(u64, u64)] {
+    pub(crate) fn relocations(&self) -> &[(u64, u64)] {
         /// `R_X86_64_RELATIVE`
         const RELATIVE: u64 = 8;
         self.relocations.get_or_init(|| {
@@ -107,16 +107,16 @@ impl Elf {
     }
 }
 
-pub fn u32_at(bytes: &[u8], position: usize) -> Option<u32> {
+pub(crate) fn u32_at(bytes: &[u8], position: usize) -> Option<u32> {
     Some(u32::from_le_bytes(*bytes.get(position..)?.first_chunk()?))
 }
 
-pub fn u64_at(bytes: &[u8], position: usize) -> Option<u64> {
+pub(crate) fn u64_at(bytes: &[u8], position: usize) -> Option<u64> {
     Some(u64::from_le_bytes(*bytes.get(position..)?.first_chunk()?))
 }
 
 /// The text from a position to the next byte 0.
-pub fn text_at(bytes: &[u8], position: usize) -> Option<&[u8]> {
+pub(crate) fn text_at(bytes: &[u8], position: usize) -> Option<&[u8]> {
     let rest = bytes.get(position..)?;
     Some(&rest[..memchr::memchr(0, rest)?])
 }

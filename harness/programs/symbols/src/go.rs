@@ -97,7 +97,7 @@ impl Table {
         (0..self.index.len()).filter_map(|number| Record::nth(self, number))
     }
 
-    pub fn record_at(&self, address: u64) -> Option<Record<'_>> {
+    pub(crate) fn record_at(&self, address: u64) -> Option<Record<'_>> {
         let before = self.index.partition_point(|(entry, _)| *entry <= address);
         Record::nth(self, before.checked_sub(1)?)
     }

@@ -16,7 +16,7 @@ pub fn readable(symbol: &[u8]) -> String {
 }
 
 /// Go escapes the dots in the last part of the path of a package.
-pub fn readable_in_go(symbol: &[u8]) -> String {
+pub(crate) fn readable_in_go(symbol: &[u8]) -> String {
     let name = printable(symbol);
     if name.contains('%') { name.replace("%2e", ".") } else { name }
 }

@@ -34,7 +34,7 @@ impl SharedCluster {
     }
 
     /// Whether the allowed time is over, or the run has reached a limit.
-    pub fn must_wait(&self, now_ns: u64) -> bool {
+    pub(crate) fn must_wait(&self, now_ns: u64) -> bool {
         now_ns >= self.until_ns.get() || self.nodes.borrow().is_limited()
     }
 
@@ -98,12 +98,12 @@ impl SharedCluster {
     }
 
     /// Clears the signal of a member, before its task checks for work.
-    pub fn clear_signal(&self, member: NodeId) {
+    pub(crate) fn clear_signal(&self, member: NodeId) {
         self.signals[member.index()].is_set.set(false);
     }
 
     /// Waits until the member is signalled.
-    pub async fn signalled(&self, member: NodeId) {
+    pub(crate) async fn signalled(&self, member: NodeId) {
         let signal = &self.signals[member.index()];
         poll_fn(|cx| signal.poll(cx)).await;
     }

@@ -171,7 +171,7 @@ impl FaultContext<'_> {
     /// Resolves several targets together, without duplicates, in order of their index.
     ///
     /// Errors: as for [`FaultContext::resolve`].
-    pub fn resolve_all(&mut self, targets: &[Target]) -> Result<Vec<NodeId>, NoTarget> {
+    pub(crate) fn resolve_all(&mut self, targets: &[Target]) -> Result<Vec<NodeId>, NoTarget> {
         let mut nodes = Vec::new();
         for target in targets {
             nodes.extend(self.resolve(target)?);
@@ -184,7 +184,7 @@ impl FaultContext<'_> {
     /// Resolves a target to servers only: clients have no disk and do not restart after a crash.
     ///
     /// Errors: as for [`FaultContext::resolve`].
-    pub fn resolve_servers(&mut self, target: &Target) -> Result<Vec<NodeId>, NoTarget> {
+    pub(crate) fn resolve_servers(&mut self, target: &Target) -> Result<Vec<NodeId>, NoTarget> {
         let mut nodes = self.resolve(target)?;
         nodes.retain(|node| self.is_server(*node));
         Ok(nodes)
@@ -199,7 +199,7 @@ impl FaultContext<'_> {
     }
 
     /// All servers in random order, with those outside of the cluster last.
-    pub fn shuffled_servers(&mut self) -> Vec<NodeId> {
+    pub(crate) fn shuffled_servers(&mut self) -> Vec<NodeId> {
         let mut nodes = self.servers();
         self.stream.shuffle(&mut nodes);
         nodes.order_by(|node| self.is_outside(*node));
@@ -219,7 +219,7 @@ impl FaultContext<'_> {
     }
 
     /// These nodes and clients by their names.
-    pub fn member_set(&self, nodes: &[NodeId]) -> MemberSet {
+    pub(crate) fn member_set(&self, nodes: &[NodeId]) -> MemberSet {
         let (servers, clients): (Vec<_>, Vec<_>) =
             nodes.iter().partition(|node| self.is_server(**node));
         let included: NodeSet = nodes.iter().copied().collect();

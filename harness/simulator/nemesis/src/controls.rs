@@ -49,7 +49,7 @@ impl OnControl {
     }
 
     /// Sends the control to clients instead of servers.
-    pub fn for_clients(mut self) -> Self {
+    pub(crate) fn for_clients(mut self) -> Self {
         self.is_for_clients = true;
         self
     }

@@ -198,7 +198,7 @@ impl OnLinks {
     }
 
     /// In an architecture, the receivers of the links carry out the fault themselves, as this control tells them.
-    pub fn in_architectures(mut self, control: Control) -> Self {
+    pub(crate) fn in_architectures(mut self, control: Control) -> Self {
         self.control = Some(control);
         self
     }

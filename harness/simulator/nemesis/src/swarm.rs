@@ -157,7 +157,7 @@ mod tests {
     pub const FAULTS_NS: u64 = 6 * SECOND;
 
     /// Calls a function with a swarm of these faults, and with a cluster of three nodes.
-    pub fn with_conditions<T>(
+    pub(crate) fn with_conditions<T>(
         design: &DesignInfo,
         faults: &[&str],
         act: impl FnOnce(&Swarm, Conditions<'_>) -> T,

@@ -227,7 +227,7 @@ pub(crate) fn run(faults: &[Scheduled]) -> Outcome {
 
 impl Testbed {
     /// A cluster whose nodes claim these roles.
-    pub fn claiming(claims: &[Claim]) -> Self {
+    pub(crate) fn claiming(claims: &[Claim]) -> Self {
         Self { claims: claims.to_vec(), ..Self::default() }
     }
 
@@ -236,7 +236,11 @@ impl Testbed {
     }
 
     /// Follows one schedule for some milliseconds, and then another one.
-    pub fn run_after(&self, (first, ms): (&[Scheduled], u64), then: &[Scheduled]) -> Outcome {
+    pub(crate) fn run_after(
+        &self,
+        (first, ms): (&[Scheduled], u64),
+        then: &[Scheduled],
+    ) -> Outcome {
         let [first, then] =
             [first, then].map(|all| Vec::from_iter(all.iter().map(|it| it.0.clone())));
         let mut nemesis = Nemesis::new(&first, self.seed, HEAL_MS * MS, &self.stays_down);
@@ -317,14 +321,14 @@ impl Outcome {
     }
 
     /// Messages that a node received in this period.
-    pub fn received_by(&self, node: u16, from_ms: u64, to_ms: u64) -> Vec<Received> {
+    pub(crate) fn received_by(&self, node: u16, from_ms: u64, to_ms: u64) -> Vec<Received> {
         let heard = self.heard.iter().filter(|heard| heard.to.0 == node);
         let time = from_ms * MS..to_ms * MS;
         heard.filter(|heard| time.contains(&heard.at_ns)).copied().collect()
     }
 
     /// Maps all messages that arrived in this period.
-    pub fn received_between<T>(
+    pub(crate) fn received_between<T>(
         &self,
         from_ms: u64,
         to_ms: u64,
@@ -342,7 +346,7 @@ impl Outcome {
     }
 
     /// Maps all syncs that a node requested in this period and that completed.
-    pub fn syncs_between<T>(
+    pub(crate) fn syncs_between<T>(
         &self,
         node: u16,
         from_ms: u64,
@@ -373,13 +377,13 @@ impl Outcome {
     }
 
     /// Number of messages that a node finished handling.
-    pub fn notes_of(&self, node: u16) -> usize {
+    pub(crate) fn notes_of(&self, node: u16) -> usize {
         let facts = self.recording.facts.iter().filter(|record| record.node == node);
         facts.filter(|record| record.fact.is_named("handled")).count()
     }
 
     /// Number of durable records of a node at the end.
-    pub fn engine_disk_durable(&self, node: u16) -> usize {
+    pub(crate) fn engine_disk_durable(&self, node: u16) -> usize {
         self.durable[usize::from(node)]
     }
 }

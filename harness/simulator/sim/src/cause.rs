@@ -16,14 +16,14 @@ impl Cause {
     /// A request of a client.
     pub const OPERATION: Self = Self(TIMERS_MAX);
     /// Periodic work of nodes: heartbeats, polls, gossip.
-    pub const ROUTINE: Self = Self(0);
+    pub(crate) const ROUTINE: Self = Self(0);
 
     pub fn is_operation(self) -> bool {
         self != Self::ROUTINE
     }
 
     /// The cause of what a timer does that is armed now.
-    pub fn of_timer(self) -> Self {
+    pub(crate) fn of_timer(self) -> Self {
         Self(self.0.saturating_sub(1))
     }
 }

@@ -199,7 +199,7 @@ pub fn scale(word: u64, bound: u64) -> u64 {
 
 /// Maps a random word to a duration, in nanoseconds.
 #[inline(always)]
-pub fn delay_of(delay: &Delay, word: u64) -> u64 {
+pub(crate) fn delay_of(delay: &Delay, word: u64) -> u64 {
     match *delay {
         Delay::Uniform { min_ns, max_ns } => min_ns + scale(word, (max_ns - min_ns) + 1),
         Delay::Exponential { min_ns, mean_ns } => {

@@ -89,7 +89,7 @@ impl Clock {
     /// The first true time, not before `now`, at which the monotonic clock shows `local` or more,
     /// provided that the rate does not change. A stopped clock is assumed to continue at once: when
     /// it does continue, the engine maps deadlines again.
-    pub fn true_time(&self, local: u64, now: u64) -> u64 {
+    pub(crate) fn true_time(&self, local: u64, now: u64) -> u64 {
         let ahead = local.saturating_sub(self.base_local);
         if self.drift_ppm == 0 {
             return (self.base_true + ahead).max(now);

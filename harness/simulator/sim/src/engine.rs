@@ -39,9 +39,9 @@ mod under_way;
 /// Maximum number of events in a run, unless [`Engine::allow_events`] sets another one.
 pub const EVENTS_MAX: u64 = 100_000_000;
 /// Maximum number of events at one virtual instant.
-pub const EVENTS_PER_INSTANT_MAX: u64 = 1_000_000;
+pub(crate) const EVENTS_PER_INSTANT_MAX: u64 = 1_000_000;
 /// Maximum number of messages in flight.
-pub const MESSAGES_IN_FLIGHT_MAX: usize = 10_000_000;
+pub(crate) const MESSAGES_IN_FLIGHT_MAX: usize = 10_000_000;
 
 /// The configuration of an engine.
 #[derive(Clone, Debug)]
@@ -131,7 +131,7 @@ impl<N: Node> Engine<N> {
     }
 
     /// Reserves memory for this many operations, so that a long history is not moved as it grows.
-    pub fn expect_operations(&mut self, operations: usize) {
+    pub(crate) fn expect_operations(&mut self, operations: usize) {
         self.0.state.record.expect_operations(operations);
     }
 
@@ -141,7 +141,7 @@ impl<N: Node> Engine<N> {
     }
 
     /// Gives a node a capacity, and measures its usage until `load_ends_ns`. Call it before the run begins.
-    pub fn limit_capacity(&mut self, node: NodeId, capacity: Capacity, load_ends_ns: u64) {
+    pub(crate) fn limit_capacity(&mut self, node: NodeId, capacity: Capacity, load_ends_ns: u64) {
         self.0.state.member(node).workers = Some(Box::new(Workers::new(capacity, load_ends_ns)));
     }
 
@@ -153,7 +153,7 @@ impl<N: Node> Engine<N> {
 
     /// Lets the servers from this index on call others as clients do: each call has a connection of its own, which can be refused
     /// or reset. Call it before the run begins.
-    pub fn let_servers_call(&mut self, first_caller: usize) {
+    pub(crate) fn let_servers_call(&mut self, first_caller: usize) {
         self.0.state.network.first_caller = first_caller;
     }
 
@@ -168,7 +168,7 @@ impl<N: Node> Engine<N> {
     }
 
     /// From now on, collects logs, link traffic and sync times. Call it after [`Engine::keep_trace_within`].
-    pub fn start_monitor(&mut self) {
+    pub(crate) fn start_monitor(&mut self) {
         let servers = self.0.state.servers;
         self.0.state.record.start_monitor(servers);
         self.driver().nodes.effects().facts.log_lines = Some(Vec::new());
@@ -242,7 +242,7 @@ impl<N: Node> Engine<N> {
 }
 
 /// The message of a panic, for the fact that a design panicked.
-pub fn panic_message(panic: &(dyn std::any::Any + Send)) -> String {
+pub(crate) fn panic_message(panic: &(dyn std::any::Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
     text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_else(|| "a panic".into())
 }

@@ -28,7 +28,7 @@ impl Link {
     }
 
     /// When the last message that keeps its order arrives.
-    pub fn last_delivery(&self) -> u64 {
+    pub(crate) fn last_delivery(&self) -> u64 {
         self.last_delivery
     }
 

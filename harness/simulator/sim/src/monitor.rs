@@ -31,7 +31,7 @@ impl Monitor {
     }
 
     /// Counts a message that was delivered or dropped.
-    pub fn see_message(&mut self, event: TraceEvent) {
+    pub(crate) fn see_message(&mut self, event: TraceEvent) {
         match event.kind {
             TraceKind::Deliver => {
                 self.last_delivery = Some(event);
@@ -56,18 +56,18 @@ impl Monitor {
     }
 
     /// Notes which node answered, if a response has just made this client complete the operation.
-    pub fn see_completion(&mut self, client: NodeId, operation: u64, ns: u64) {
+    pub(crate) fn see_completion(&mut self, client: NodeId, operation: u64, ns: u64) {
         let response = self.last_delivery.filter(|event| event.ns == ns && event.node == client.0);
         if let Some(response) = response {
             self.collected.responders.insert(operation, response.peer);
         }
     }
 
-    pub fn see_sync(&mut self, sync: SyncTime) {
+    pub(crate) fn see_sync(&mut self, sync: SyncTime) {
         self.collected.syncs.push(sync);
     }
 
-    pub fn see_control(&mut self, node: NodeId, control: &Control, ns: u64) {
+    pub(crate) fn see_control(&mut self, node: NodeId, control: &Control, ns: u64) {
         if node.0 < self.servers {
             let Control { name, settings, is_over } = control.clone();
             self.collected.controls.push((

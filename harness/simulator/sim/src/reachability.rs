@@ -26,7 +26,7 @@ impl Reachability {
         self.stopped.retain(|stopped| *stopped != node);
     }
 
-    pub fn set_closed_ports(&mut self, closed_ports: &[(FaultHandle, NodeId)]) {
+    pub(crate) fn set_closed_ports(&mut self, closed_ports: &[(FaultHandle, NodeId)]) {
         self.closed_ports = closed_ports.to_vec();
     }
 
@@ -43,7 +43,7 @@ impl Reachability {
         self.cuts.retain(|(other, _)| *other != id);
     }
 
-    pub fn can_connect(&self, client: NodeId, server: NodeId) -> bool {
+    pub(crate) fn can_connect(&self, client: NodeId, server: NodeId) -> bool {
         !self.stopped.contains(&server)
             && self.closed_ports.iter().all(|(_, closed)| *closed != server)
             && !self.is_cut(client, server, MessageClass::Request)

@@ -135,7 +135,7 @@ impl Recorder {
     }
 
     /// Reserves memory for this many operations and facts.
-    pub fn expect_operations(&mut self, operations: usize) {
+    pub(crate) fn expect_operations(&mut self, operations: usize) {
         self.history.operations.reserve_exact(operations);
         self.places.reserve_exact(operations);
         self.facts.reserve_exact(operations);

@@ -130,7 +130,10 @@ impl<T: Clone + PartialEq> Timers<T> {
 
     /// Computes new queue entries for all armed timers, because the rate of the clock has changed.
     /// The old entries become stale.
-    pub fn remap(&mut self, mut due_of: impl FnMut(&mut Wanted) -> Due) -> Vec<(Due, TimerRef)> {
+    pub(crate) fn remap(
+        &mut self,
+        mut due_of: impl FnMut(&mut Wanted) -> Due,
+    ) -> Vec<(Due, TimerRef)> {
         let mut moved = Vec::new();
         for index in 0..self.slots.len() {
             let slot = &mut self.slots[index];

@@ -48,7 +48,7 @@ impl Reading {
         Self { is_secret: true, ..Self::new(label) }
     }
 
-    pub fn with_unnamed_values(self) -> Self {
+    pub(crate) fn with_unnamed_values(self) -> Self {
         Self { has_unnamed_values: true, ..self }
     }
 

@@ -10,7 +10,10 @@ use crate::{learns_nothing, phrase};
 const SAMPLE: usize = 100;
 
 /// Whether all operations that ended `ok` are blind writes.
-pub fn has_only_blind_writes(operations: &[Operation], specification: Specification<'_>) -> bool {
+pub(crate) fn has_only_blind_writes(
+    operations: &[Operation],
+    specification: Specification<'_>,
+) -> bool {
     let completed = || operations.iter().filter(|one| one.is_ok());
     // A user's functions can have any names.
     let is_silent =

@@ -239,7 +239,7 @@ guarantees![
 ];
 
 /// Whether an operation only changes its object, is always permitted, and returned no result.
-pub fn learns_nothing(operation: &Operation) -> bool {
+pub(crate) fn learns_nothing(operation: &Operation) -> bool {
     let changes = matches!(
         operation.function.as_str(),
         "write"

@@ -32,7 +32,7 @@ impl Caches {
     }
 
     /// The lookups that reached one cache of an architecture. Its callers may have other ways to answer a request.
-    pub fn of_lookups(facts: &[FactRecord]) -> Self {
+    pub(crate) fn of_lookups(facts: &[FactRecord]) -> Self {
         let lookups = facts.iter().filter_map(|record| match record.fact {
             Fact::CacheRead { hit, .. } => {
                 Some(Read { ns: record.ns, is_hit: hit, is_stale: false })
@@ -42,7 +42,7 @@ impl Caches {
         Self { reads: lookups.collect() }
     }
 
-    pub fn cache_reads(&self) -> u64 {
+    pub(crate) fn cache_reads(&self) -> u64 {
         self.reads.len() as u64
     }
 

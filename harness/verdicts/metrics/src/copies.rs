@@ -110,7 +110,7 @@ impl Copies {
     }
 
     /// Copies and read replicas or, if there are none, the followers of a replicated log.
-    pub fn of_followers(run: &Run, facts: &[FactRecord]) -> Self {
+    pub(crate) fn of_followers(run: &Run, facts: &[FactRecord]) -> Self {
         let replicas = Self::from_facts(run, facts, followed);
         if replicas.is_empty() { Self::of_log(run, facts) } else { replicas }
     }
@@ -176,12 +176,12 @@ impl Copies {
     }
 
     /// The time until each change reached each copy.
-    pub fn to_each(&self) -> Vec<Delay> {
+    pub(crate) fn to_each(&self) -> Vec<Delay> {
         self.sampled(|steps, place, ns| Delay::new(ns, arrived_ns(steps, place)))
     }
 
     /// The time until each change reached the last copy.
-    pub fn to_all(&self) -> Vec<Delay> {
+    pub(crate) fn to_all(&self) -> Vec<Delay> {
         let delay = |(place, (_, ns)): (usize, &(u64, u64))| {
             let mut copies =
                 self.copies.iter().filter(|(node, _)| self.follows(**node, place)).peekable();

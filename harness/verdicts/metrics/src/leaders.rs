@@ -79,7 +79,7 @@ impl Leaders {
     }
 
     /// The time during which two or more nodes considered themselves leader.
-    pub fn dual_belief(&self) -> Observed {
+    pub(crate) fn dual_belief(&self) -> Observed {
         self.observed(|leaders| leaders.span(&leaders.dual))
     }
 

@@ -69,20 +69,20 @@ pub(super) enum Observed {
 
 impl Observed {
     /// The share of events for which something holds. Each comes with its time.
-    pub fn of_events(events: impl Iterator<Item = (u64, bool)>) -> Self {
+    pub(crate) fn of_events(events: impl Iterator<Item = (u64, bool)>) -> Self {
         let (part, whole) =
             events.fold((0, 0), |(part, whole), (_, holds)| (part + u64::from(holds), whole + 1));
         Self::Share { part, whole }
     }
 
     /// A quantile of durations.
-    pub fn of_times(times: impl Iterator<Item = u64>, quantile: f64) -> Self {
+    pub(crate) fn of_times(times: impl Iterator<Item = u64>, quantile: f64) -> Self {
         Self::of_waits(times.map(Wait::over), quantile)
     }
 
     /// A quantile of waits. Those that were not over rank above all others; if the quantile is among them, only a lower
     /// bound is known.
-    pub fn of_waits(waits: impl Iterator<Item = Wait>, quantile: f64) -> Self {
+    pub(crate) fn of_waits(waits: impl Iterator<Item = Wait>, quantile: f64) -> Self {
         let mut waits = Vec::from_iter(waits);
         waits.sort_unstable_by_key(|wait| wait.ns);
         let events: u64 = waits.iter().map(|wait| wait.count).sum();
@@ -102,7 +102,7 @@ impl Observed {
     }
 
     /// The same with another minimum number of events.
-    pub fn meets_with(&self, bound: Bound, events_min: u64) -> Option<bool> {
+    pub(crate) fn meets_with(&self, bound: Bound, events_min: u64) -> Option<bool> {
         match (bound, self) {
             (Bound::AtLeast(least), Self::Share { part, whole }) if *whole >= events_min => {
                 Some(part * 1_000_000 >= whole * u64::from(least))

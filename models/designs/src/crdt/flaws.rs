@@ -5,7 +5,7 @@ use super::types::{GCounter, OrSet, PnCounter, Replicated, dotted::Change};
 
 /// The merge of the variant `bad_merge`: it takes the count of each replica from the other state,
 /// although the known count may be newer. The correct merge takes the greater of the two.
-pub fn take_counts(mine: &mut Object, theirs: &Object) {
+pub(crate) fn take_counts(mine: &mut Object, theirs: &Object) {
     match (mine, theirs) {
         (Object::Counter(mine), Object::Counter(theirs)) => take(mine, theirs),
         (Object::Cart(mine), Object::Cart(theirs)) => {
@@ -27,7 +27,7 @@ fn take(mine: &mut PnCounter, theirs: &PnCounter) {
 /// The merge of the variant `naive_set_remove`: an element is in the set if either side has it,
 /// although the other side may have removed it. The correct merge checks whether the other side has
 /// seen the element.
-pub fn unite_elements(mine: &mut Object, theirs: &Object) {
+pub(crate) fn unite_elements(mine: &mut Object, theirs: &Object) {
     match (mine, theirs) {
         (Object::Set(mine), Object::Set(theirs)) => unite(mine, theirs),
         (Object::Cart(mine), Object::Cart(theirs)) => {

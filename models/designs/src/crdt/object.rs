@@ -108,7 +108,7 @@ impl Object {
         }
     }
 
-    pub fn set_mut(&mut self) -> Option<&mut OrSet> {
+    pub(crate) fn set_mut(&mut self) -> Option<&mut OrSet> {
         match self {
             Self::Set(set) | Self::Cart(Cart { elements: set, .. }) => Some(set),
             _ => None,

@@ -222,7 +222,7 @@ impl Store {
     }
 
     /// The updates from this index on that are not in `known`, as they travel.
-    pub fn ship(&self, from: usize, known: &VersionVector) -> Option<Shipment> {
+    pub(crate) fn ship(&self, from: usize, known: &VersionVector) -> Option<Shipment> {
         let lacks = |update: &&Arc<Update>| !known.contains(update.stamp.dot);
         let updates: Vec<Arc<Update>> = self.log[from..].iter().filter(lacks).cloned().collect();
         let keys = updates.iter().map(|update| &update.key);
@@ -234,7 +234,7 @@ impl Store {
     }
 
     /// The states of all objects, without updates.
-    pub fn ship_states(&self) -> Shipment {
+    pub(crate) fn ship_states(&self) -> Shipment {
         Shipment { updates: Vec::new(), states: self.states(self.objects.keys().collect()) }
     }
 
@@ -244,7 +244,11 @@ impl Store {
     }
 
     /// Expires the tombstones that are due. `peers_have` says whether all other replicas have these updates.
-    pub fn expire_tombstones(&mut self, now_ns: u64, peers_have: impl Fn(&VersionVector) -> bool) {
+    pub(crate) fn expire_tombstones(
+        &mut self,
+        now_ns: u64,
+        peers_have: impl Fn(&VersionVector) -> bool,
+    ) {
         let Some(expiry) = self.behaviour.expiry else { return };
         let sets = self
             .objects

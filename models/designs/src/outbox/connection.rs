@@ -37,14 +37,14 @@ impl Connection {
 
     /// Waits for one interval, in which a slower worker can finish. Any event that was sent before the returned time and is
     /// still not acknowledged is lost.
-    pub async fn lost_before_ns(&self, node: &Node, interval_ns: u64) -> u64 {
+    pub(crate) async fn lost_before_ns(&self, node: &Node, interval_ns: u64) -> u64 {
         let confirmed_ns = self.confirmed_ns.get();
         node.sleep(interval_ns).await;
         confirmed_ns
     }
 
     /// Sends a heartbeat if no other message can reveal a loss.
-    pub fn probe_if_idle(&self, node: &Node, interval_ns: u64) {
+    pub(crate) fn probe_if_idle(&self, node: &Node, interval_ns: u64) {
         let silence_ns = node.now() - self.heard_ns.get();
         let idle_ns = silence_ns.min(node.now() - self.sent_ns.get());
         if idle_ns >= interval_ns.max(silence_ns / SILENCE_PER_HEARTBEAT) {

@@ -11,7 +11,7 @@ use wrack_sim::{NodeId, Reply};
 use super::{Batch, Word};
 
 /// The control that makes a replica Byzantine.
-pub const BYZANTINE: &str = "byzantine";
+pub(crate) const BYZANTINE: &str = "byzantine";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Conduct {
@@ -30,7 +30,7 @@ impl Conduct {
     }
 
     /// The number of commands for which a primary waits. The twins of a single command would be equal.
-    pub fn batch_min(self) -> usize {
+    pub(crate) fn batch_min(self) -> usize {
         if self == Self::Equivocates { 2 } else { 1 }
     }
 }

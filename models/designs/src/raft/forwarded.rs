@@ -52,12 +52,12 @@ impl Forwarded {
         self.writes.is_empty() && self.unconfirmed.is_empty() && self.confirmed.is_empty()
     }
 
-    pub fn add_write(&mut self, request: Arc<Request>) {
+    pub(crate) fn add_write(&mut self, request: Arc<Request>) {
         self.writes.insert((request.client, request.number), request);
     }
 
     /// Removes a write, and returns whether its client waits for this node's answer.
-    pub fn take_write(&mut self, request: &Request) -> bool {
+    pub(crate) fn take_write(&mut self, request: &Request) -> bool {
         self.writes.remove(&(request.client, request.number)).is_some()
     }
 

@@ -138,7 +138,7 @@ impl Log {
     }
 
     /// A sync that covered everything up to `index` has ended.
-    pub fn set_durable(&mut self, index: u64) {
+    pub(crate) fn set_durable(&mut self, index: u64) {
         self.durable = self.durable.max(index.min(self.last_index()));
     }
 }

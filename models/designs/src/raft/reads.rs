@@ -77,7 +77,7 @@ impl Reads {
     }
 
     /// Ends the lease, because another node may become leader from now on.
-    pub fn end_lease(&mut self) {
+    pub(crate) fn end_lease(&mut self) {
         self.lease_until_ns = 0;
         self.handed_over = true;
     }

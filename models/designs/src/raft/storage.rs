@@ -24,7 +24,7 @@ pub struct HardState {
 }
 
 /// The cell of the disk that holds the checkpoint.
-pub const CHECKPOINT: &str = "checkpoint";
+pub(crate) const CHECKPOINT: &str = "checkpoint";
 
 /// An effect that must wait for the disk.
 #[derive(Debug)]
@@ -79,7 +79,7 @@ impl Storage {
     }
 
     /// Pending syncs no longer cover entries after `index`.
-    pub fn limit_pending_syncs(&mut self, index: u64) {
+    pub(crate) fn limit_pending_syncs(&mut self, index: u64) {
         for sync in &mut self.syncing {
             sync.last = sync.last.min(index);
         }

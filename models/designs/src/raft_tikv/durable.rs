@@ -103,7 +103,7 @@ pub(super) struct Durable {
 
 impl Durable {
     /// Whether an installed snapshot is not on disk yet. Until it is, the library has not applied it.
-    pub fn is_installing(&self) -> bool {
+    pub(crate) fn is_installing(&self) -> bool {
         self.deferred.iter().any(|(_, deferred)| deferred.installed.is_some())
     }
 
@@ -113,7 +113,7 @@ impl Durable {
     }
 
     /// Appends an entry of the library's log.
-    pub fn write_entry(&mut self, entry: &Entry, cx: &mut Cx<'_, Server>) {
+    pub(crate) fn write_entry(&mut self, entry: &Entry, cx: &mut Cx<'_, Server>) {
         self.write(&Record::Entry(bytes(entry)), cx);
     }
 

@@ -69,7 +69,7 @@ impl Store {
     }
 
     /// The term of an entry in the log, or of the base.
-    pub fn term_at(&self, index: u64) -> Option<u64> {
+    pub(crate) fn term_at(&self, index: u64) -> Option<u64> {
         match index.checked_sub(self.base.0)? {
             0 => Some(self.base.1),
             place => self.entries.get(place as usize - 1).map(|entry| entry.term),

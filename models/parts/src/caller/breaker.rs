@@ -37,7 +37,7 @@ impl BreakerState {
     }
 
     /// Whether it would admit an attempt now.
-    pub fn would_admit(&self, process: &Process<'_>) -> bool {
+    pub(crate) fn would_admit(&self, process: &Process<'_>) -> bool {
         self.next_trial_ns.get().is_none_or(|trial_ns| process.now() >= trial_ns)
     }
 

@@ -112,7 +112,7 @@ impl<'a> LinkState<'a> {
     }
 
     /// Adds the share of a retry that a new call earns.
-    pub fn earn_retries(&self) {
+    pub(crate) fn earn_retries(&self) {
         self.budget.iter().for_each(RetryBudget::deposit);
     }
 

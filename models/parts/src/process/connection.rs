@@ -32,7 +32,7 @@ impl Connection {
 
 impl Process<'_> {
     /// Sends a call, and waits for its answer or for the reset of its connection.
-    pub async fn exchange_without_timeout(&self, to: NodeId, outgoing: &Outgoing) -> Answer {
+    pub(crate) async fn exchange_without_timeout(&self, to: NodeId, outgoing: &Outgoing) -> Answer {
         let connection = Connection::default();
         let holders = Arc::downgrade(&connection.0);
         let mut answer = pin!(self.exchange_over(Some(connection), to, outgoing));

@@ -78,7 +78,7 @@ impl<'a> Alarms<'a> {
     }
 
     /// Makes sure that an alarm goes off by the earliest deadline.
-    pub fn set_next(&mut self, timers: &Timers) {
+    pub(crate) fn set_next(&mut self, timers: &Timers) {
         let Some((&(deadline_ns, _), _)) = timers.sleepers.borrow().first_key_value() else {
             return;
         };

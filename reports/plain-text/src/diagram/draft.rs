@@ -89,7 +89,7 @@ impl Draft {
     }
 
     /// Whether a row is marked as the violation.
-    pub fn has_violation(&self) -> bool {
+    pub(crate) fn has_violation(&self) -> bool {
         self.rows().any(|row| row.tone == Tone::Violation)
     }
 

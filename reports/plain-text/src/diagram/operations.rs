@@ -36,7 +36,7 @@ pub struct Leg {
 
 impl Exchange {
     /// What the client recorded.
-    pub fn from_history(run: &Run, operation: &Operation) -> Self {
+    pub(crate) fn from_history(run: &Run, operation: &Operation) -> Self {
         let answer = run.events.iter().find(|event| event.answered() == Some(operation.id));
         Self::with_server(operation, answer.map_or(Lane::System, |event| Lane::Node(event.node)))
     }

@@ -94,7 +94,10 @@ impl Wording {
     }
 
     /// How a partition differs from a plain one, each part after a comma.
-    pub fn manner(self, Partition { sides, direction, mode, flap_ns, port }: &Partition) -> String {
+    pub(crate) fn manner(
+        self,
+        Partition { sides, direction, mode, flap_ns, port }: &Partition,
+    ) -> String {
         let mut words = String::new();
         if let PartitionSides::Isolated(target) | PartitionSides::Two { target, .. } = sides {
             match direction {

@@ -32,33 +32,33 @@ const ROOT: u64 = 1;
 
 /// The numbers of fields, and values of enums.
 mod packet {
-    pub const IN_TRACE: u64 = 1;
-    pub const TIMESTAMP: u64 = 8;
+    pub(crate) const IN_TRACE: u64 = 1;
+    pub(crate) const TIMESTAMP: u64 = 8;
     pub const SEQUENCE: u64 = 10;
-    pub const EVENT: u64 = 11;
-    pub const TRACK: u64 = 60;
+    pub(crate) const EVENT: u64 = 11;
+    pub(crate) const TRACK: u64 = 60;
 }
 
 mod track {
     pub const ID: u64 = 1;
     pub const NAME: u64 = 2;
-    pub const PARENT: u64 = 5;
-    pub const ORDER_OF_CHILDREN: u64 = 11;
-    pub const RANK: u64 = 12;
-    pub const BY_RANK: u64 = 3;
+    pub(crate) const PARENT: u64 = 5;
+    pub(crate) const ORDER_OF_CHILDREN: u64 = 11;
+    pub(crate) const RANK: u64 = 12;
+    pub(crate) const BY_RANK: u64 = 3;
 }
 
 mod event {
     pub const ARGUMENT: u64 = 4;
     pub const TYPE: u64 = 9;
-    pub const TRACK: u64 = 11;
-    pub const CATEGORY: u64 = 22;
+    pub(crate) const TRACK: u64 = 11;
+    pub(crate) const CATEGORY: u64 = 22;
     pub const NAME: u64 = 23;
-    pub const BEGINS_FLOW: u64 = 47;
-    pub const ENDS_FLOW: u64 = 48;
+    pub(crate) const BEGINS_FLOW: u64 = 47;
+    pub(crate) const ENDS_FLOW: u64 = 48;
     pub const BEGIN: u64 = 1;
     pub const END: u64 = 2;
-    pub const INSTANT: u64 = 3;
+    pub(crate) const INSTANT: u64 = 3;
 }
 
 mod argument {
@@ -114,7 +114,7 @@ impl<'a> Tracks<'a> {
     }
 
     /// Adds slices, and a flow from the first to each other.
-    pub fn add_flows(&mut self, mut source: Slice, targets: impl Iterator<Item = Slice>) {
+    pub(crate) fn add_flows(&mut self, mut source: Slice, targets: impl Iterator<Item = Slice>) {
         let mut ends = Vec::new();
         for target in targets {
             self.flows += 1;

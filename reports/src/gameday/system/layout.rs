@@ -53,7 +53,7 @@ impl Layout {
     }
 
     /// The top left corner of a node's box.
-    pub fn corner(&self, node: NodeIndex) -> (usize, usize) {
+    pub(crate) fn corner(&self, node: NodeIndex) -> (usize, usize) {
         self.corners[&node]
     }
 

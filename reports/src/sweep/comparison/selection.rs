@@ -52,7 +52,7 @@ impl<'a> Selection<'a> {
         Self { comparison, count: selected.iter().filter(|is_in| **is_in).count(), blocks }
     }
 
-    pub fn is_everything(&self) -> bool {
+    pub(crate) fn is_everything(&self) -> bool {
         self.count == self.comparison.points.len()
     }
 
@@ -117,14 +117,14 @@ impl<'a> Selection<'a> {
     }
 
     /// The name of an axis whose value makes no difference to the selection.
-    pub fn irrelevant_axis(&self) -> Option<String> {
+    pub(crate) fn irrelevant_axis(&self) -> Option<String> {
         let is_irrelevant = |axis: &usize| self.blocks.iter().all(|block| self.spans(block, *axis));
         let axis = (0..self.comparison.axes.len()).find(is_irrelevant)?;
         Some(axis_name(self.comparison, axis))
     }
 
     /// Where each candidate's selected values end on a numeric axis, if all of them begin at the same end of that axis.
-    pub fn thresholds(&self) -> Option<Thresholds> {
+    pub(crate) fn thresholds(&self) -> Option<Thresholds> {
         let candidates = candidate_axis(self.comparison)?;
         let axis = 1 - candidates;
         let length = self.comparison.axes.get(axis)?.magnitudes.as_ref()?.len();
@@ -150,7 +150,7 @@ impl<'a> Selection<'a> {
     }
 
     /// The values that are not selected, if the grid is a single numeric axis.
-    pub fn other_values(&self) -> Option<String> {
+    pub(crate) fn other_values(&self) -> Option<String> {
         let [axis] = &self.comparison.axes[..] else { return None };
         let selected = &self.blocks.first()?.0[0];
         let others = (0..axis.magnitudes.as_ref()?.len()).filter(|index| !selected.contains(index));

@@ -55,7 +55,7 @@ pub fn check<M: Model + Default>(steps: &str, legal: bool) {
     assert_eq!(replay(M::default(), &operations(steps)), Ok(legal), "{steps}");
 }
 
-pub fn check_from<M: Model + Default>(initial: &str, steps: &str, legal: bool) {
+pub(crate) fn check_from<M: Model + Default>(initial: &str, steps: &str, legal: bool) {
     assert_eq!(replay(started::<M>(initial).unwrap(), &operations(steps)), Ok(legal), "{steps}");
 }
 

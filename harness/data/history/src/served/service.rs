@@ -191,7 +191,7 @@ impl Request<'_> {
     }
 
     /// Whether a fault that begins at this time may explain the grade: the request was in flight, and had not stalled.
-    pub fn may_be_hit_at(&self, ns: u64) -> bool {
+    pub(crate) fn may_be_hit_at(&self, ns: u64) -> bool {
         self.ended_ns > ns && self.sent_ns.saturating_add(STALL_NS) > ns
     }
 }

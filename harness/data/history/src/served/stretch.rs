@@ -34,17 +34,17 @@ impl Tally {
         Self { bad: requests.iter().filter(|one| one.grade >= bad).count(), all: requests.len() }
     }
 
-    pub fn bad_share(self) -> f64 {
+    pub(crate) fn bad_share(self) -> f64 {
         self.bad as f64 / self.all.max(1) as f64
     }
 
     /// Whether the share of bad requests exceeds the baseline's by more than chance explains.
-    pub fn is_worse_than(self, baseline: Self) -> bool {
+    pub(crate) fn is_worse_than(self, baseline: Self) -> bool {
         self.is_worse_in_bursts(baseline, 1.0)
     }
 
     /// The same if bad requests come in bursts, with this [`dispersion`]. A burst counts as a single piece of evidence.
-    pub fn is_worse_in_bursts(self, mut baseline: Self, dispersion: f64) -> bool {
+    pub(crate) fn is_worse_in_bursts(self, mut baseline: Self, dispersion: f64) -> bool {
         if baseline.bad == 0 {
             baseline.all = baseline.all.max(CLEAN_BASELINE_MIN);
         }

@@ -42,7 +42,7 @@ impl Bracket {
 impl<'f> Reader<'f> {
     /// Skips white space and comments, and returns the position of the next token.
     #[inline]
-    pub fn next_word(&mut self) -> usize {
+    pub(crate) fn next_word(&mut self) -> usize {
         while let Some(byte) = self.bytes.get(self.at) {
             match byte {
                 b' ' | b',' | b'\n' | b'\t' | b'\r' | b'\x0c' => self.at += 1,
@@ -59,7 +59,7 @@ impl<'f> Reader<'f> {
 
     /// The next token. The end of the text is an error.
     #[inline]
-    pub fn required_token(&mut self) -> Result<Token<'f>, Stop> {
+    pub(crate) fn required_token(&mut self) -> Result<Token<'f>, Stop> {
         if let Some(token) = self.plain_token() {
             return Ok(token);
         }

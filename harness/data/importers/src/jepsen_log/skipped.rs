@@ -30,7 +30,7 @@ impl SkippedLines {
         recorder.columns.omit("lines without an event", place)
     }
 
-    pub fn add_error_text(&mut self, line: &str, place: Place) -> Result<(), Stop> {
+    pub(crate) fn add_error_text(&mut self, line: &str, place: Place) -> Result<(), Stop> {
         if !line.trim_ascii().is_empty() {
             self.error_text.push(place);
         }

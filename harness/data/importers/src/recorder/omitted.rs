@@ -8,13 +8,13 @@ use crate::Stop;
 use crate::event::{Event, Kind, Subject};
 use crate::source::Place;
 
-pub const NO_FUNCTION: &str = "this operation has no function (`f`)";
+pub(crate) const NO_FUNCTION: &str = "this operation has no function (`f`)";
 const NO_PROCESS: &str = "this operation has no process";
 
 impl Recorder {
     /// Errors: the first operation without a function, process or invocation. Only transactions can
     /// omit them.
-    pub fn says_everything(&self) -> Result<(), Stop> {
+    pub(crate) fn says_everything(&self) -> Result<(), Stop> {
         let operations = &self.history.operations;
         if let Some(place) = self.without_function {
             return Err(Stop::at(place, NO_FUNCTION));
@@ -29,7 +29,7 @@ impl Recorder {
     }
 
     /// Whether the file contains only completions.
-    pub fn has_completions_only(&self) -> bool {
+    pub(crate) fn has_completions_only(&self) -> bool {
         self.completed_only.is_some()
     }
 

@@ -44,7 +44,7 @@ impl Recorder {
     }
 
     /// Whether each operation has got a process of its own, because the file names none.
-    pub fn lacks_processes(&self) -> bool {
+    pub(crate) fn lacks_processes(&self) -> bool {
         self.unnamed > 0
     }
 

@@ -38,7 +38,7 @@ pub fn of_word(text: &str) -> Option<Said> {
 }
 
 /// What the content of a field for outcomes says. Numbers with three digits are those of HTTP.
-pub fn of_outcome(text: &str) -> Option<Said> {
+pub(crate) fn of_outcome(text: &str) -> Option<Said> {
     match text {
         "ok" | "true" | "True" | "TRUE" | "1" | "200" | "201" | "204" | "value" => Some(Said::Ok),
         "false" | "False" | "FALSE" | "0" => Some(Said::No),

@@ -70,7 +70,7 @@ impl Place {
 
 impl Wrong {
     /// Marks that a file or a variable is missing, as it is in a new checkout.
-    pub fn of_absence(mut self) -> Self {
+    pub(crate) fn of_absence(mut self) -> Self {
         self.mistake.absence = true;
         self
     }
@@ -114,7 +114,7 @@ impl Node {
     }
 
     /// Also those that are reset.
-    pub fn all_entries(&self) -> Result<&[Entry], Wrong> {
+    pub(crate) fn all_entries(&self) -> Result<&[Entry], Wrong> {
         match &self.value {
             Value::Null => Ok(&[]),
             Value::Map(entries) => Ok(entries),
@@ -147,7 +147,7 @@ impl Node {
         Some(&mut self.entries_mut().iter_mut().find(|entry| entry.key == key)?.node)
     }
 
-    pub fn entries_mut(&mut self) -> &mut [Entry] {
+    pub(crate) fn entries_mut(&mut self) -> &mut [Entry] {
         if let Value::Map(entries) = &mut self.value { entries } else { &mut [] }
     }
 

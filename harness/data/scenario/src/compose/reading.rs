@@ -153,7 +153,7 @@ impl Reading {
     }
 
     /// Adds the variables of a file to those of earlier ones. Its values can name those of the project.
-    pub fn read_variables(
+    pub(crate) fn read_variables(
         &self,
         path: &Path,
         place: &Place,

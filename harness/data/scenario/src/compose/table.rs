@@ -27,7 +27,7 @@ impl<'a> Table<'a> {
         Self { owner: self.owner, ..Self::of(self.reading, node, name) }
     }
 
-    pub fn owned_by(self, owner: &'a str) -> Self {
+    pub(crate) fn owned_by(self, owner: &'a str) -> Self {
         Self { owner, ..self }
     }
 

@@ -103,7 +103,7 @@ impl Reference {
         Ok(Found { notice: format!("read {key} = {value} from {file}"), value })
     }
 
-    pub fn as_import(&self, value: &Value) -> Table {
+    pub(crate) fn as_import(&self, value: &Value) -> Table {
         table([(FROM, self.identity.clone().into()), (VALUE, value.clone())])
     }
 }

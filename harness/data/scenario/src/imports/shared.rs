@@ -73,7 +73,11 @@ impl Shared {
     }
 
     /// Adds to `root` what the scenario inherits. Returns the syntax errors of the shared file.
-    pub fn merge_into<'a>(&'a self, root: &mut DeTable<'a>, findings: &Findings) -> syntax::Syntax {
+    pub(crate) fn merge_into<'a>(
+        &'a self,
+        root: &mut DeTable<'a>,
+        findings: &Findings,
+    ) -> syntax::Syntax {
         let (document, syntax) = syntax::parse(&self.padded);
         // A regression spells out its own load and faults, and follows only the parts of the shared file.
         let is_regression = root.contains_key(regression::SECTION.name);

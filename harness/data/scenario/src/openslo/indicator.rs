@@ -69,7 +69,7 @@ impl Indicator {
     }
 
     /// Whether it queries the metrics that Wrack exports. The annotations of such an SLO are complete.
-    pub fn is_exported(&self) -> bool {
+    pub(crate) fn is_exported(&self) -> bool {
         self.query.outside.split(['(', ' ']).any(|name| name.starts_with("wrack_"))
     }
 

@@ -25,7 +25,7 @@ enum Class {
 
 impl Outcomes {
     /// The requests that a condition such as `status < 500` admits.
-    pub fn of_status_range(operator: &str, bound: &str) -> Self {
+    pub(crate) fn of_status_range(operator: &str, bound: &str) -> Self {
         match (operator, bound.trim_matches(['"', '\'']).parse::<u16>()) {
             ("<", Ok(201..=500)) | ("<=", Ok(200..500)) => Self::Successes,
             (">=", Ok(100..=200)) | (">", Ok(99..200)) => Self::All,

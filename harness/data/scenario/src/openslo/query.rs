@@ -86,7 +86,7 @@ impl Query {
     }
 
     /// Whether it multiplies or divides by a number, so that its values are not in that unit.
-    pub fn is_scaled(&self) -> bool {
+    pub(crate) fn is_scaled(&self) -> bool {
         let parts = Vec::from_iter(self.outside.split(['*', '/']).map(str::trim));
         let is_digit = |letter: char| letter.is_ascii_digit();
         parts.windows(2).any(|pair| pair[0].ends_with(is_digit) || pair[1].starts_with(is_digit))

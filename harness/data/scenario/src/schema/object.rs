@@ -47,7 +47,7 @@ impl Object {
     }
 
     /// Makes every key optional.
-    pub fn all_optional(mut self) -> Self {
+    pub(crate) fn all_optional(mut self) -> Self {
         self.required.clear();
         self
     }

@@ -15,7 +15,7 @@ pub(super) const SAMPLES: usize = 40;
 
 impl<'a> Miss<'a> {
     /// Explains why a node had not received the change by the step `until`.
-    pub fn why_behind(
+    pub(crate) fn why_behind(
         &self,
         tracer: &mut Tracer<'a>,
         node: NodeIndex,
@@ -119,7 +119,11 @@ impl<'a> Miss<'a> {
     }
 
     /// A call with which the change was to reach a copy was lost, and the change never got there.
-    pub fn call_not_retried(&self, tracer: &Tracer<'a>, lost: MessageId) -> Option<Conclusion> {
+    pub(crate) fn call_not_retried(
+        &self,
+        tracer: &Tracer<'a>,
+        lost: MessageId,
+    ) -> Option<Conclusion> {
         let flow = tracer.flow;
         let (node, receiver) = (flow[lost].from, flow[lost].to);
         let is_call = flow[lost].call_number().is_some()
@@ -143,7 +147,7 @@ impl<'a> Miss<'a> {
     }
 
     /// The change reached the copy late, through a node that was stopped for most of the time until the read.
-    pub fn held_up(
+    pub(crate) fn held_up(
         &self,
         tracer: &Tracer<'a>,
         copy: NodeIndex,
@@ -190,7 +194,7 @@ impl<'a> Miss<'a> {
     }
 
     /// The node that acknowledged the change should have waited for the copy, or lost the change.
-    pub fn acknowledged_early(
+    pub(crate) fn acknowledged_early(
         &self,
         tracer: &Tracer<'a>,
         copy: NodeIndex,
@@ -254,7 +258,11 @@ impl<'a> Miss<'a> {
     }
 
     /// Another node took over the exclusive role of the one that had acknowledged the change, and did not have it.
-    pub fn lost_in_takeover(&self, tracer: &Tracer<'a>, until_ns: u64) -> Option<Conclusion> {
+    pub(crate) fn lost_in_takeover(
+        &self,
+        tracer: &Tracer<'a>,
+        until_ns: u64,
+    ) -> Option<Conclusion> {
         let flow = tracer.flow;
         let until = flow.first_step_from(until_ns.saturating_add(1));
         let timeline = flow.timeline;
@@ -308,7 +316,7 @@ impl<'a> Miss<'a> {
     }
 
     /// A message with the change was lost or overtaken, and its receiver went on with later ones as if nothing were missing.
-    pub fn skipped_gap(
+    pub(crate) fn skipped_gap(
         &self,
         tracer: &Tracer<'a>,
         missing: MessageId,
@@ -364,7 +372,7 @@ impl<'a> Miss<'a> {
     }
 
     /// In this step, the node reported a position beyond the change, on a message about a single other one.
-    pub fn jumped_over(&self, tracer: &Tracer<'a>, step: StepId) -> Option<Conclusion> {
+    pub(crate) fn jumped_over(&self, tracer: &Tracer<'a>, step: StepId) -> Option<Conclusion> {
         let flow = tracer.flow;
         let node = flow[step].node;
         let message = flow[step].message().filter(|it| flow[*it].operations.len() == 1)?;

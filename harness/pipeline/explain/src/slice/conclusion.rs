@@ -42,20 +42,20 @@ impl Conclude for Finding {
 
 impl Conclusion {
     /// Adds the steps that a pattern has collected.
-    pub fn showing(mut self, mut steps: Tracer<'_>) -> Self {
+    pub(crate) fn showing(mut self, mut steps: Tracer<'_>) -> Self {
         steps.adopt(&mut self);
         Self { steps: steps.into_steps(), ..self }
     }
 
     /// What remains of it in a design that Wrack has not been measured on. The same events can come from a mistake in any earlier
     /// step, so no step is blamed. The finding stays a cause only if it narrows the bug down to certain nodes.
-    pub fn in_unknown_design(self) -> Self {
+    pub(crate) fn in_unknown_design(self) -> Self {
         let is_cause = self.is_cause && !suspects(&self.finding, &[]).is_empty();
         Self { is_cause, mistake: None, ..self }
     }
 
     /// Whether a node confirmed a change that its disk did not have.
-    pub fn is_broken_promise(&self) -> bool {
+    pub(crate) fn is_broken_promise(&self) -> bool {
         matches!(
             self.finding,
             Finding::NotDurable { .. } | Finding::IgnoredDiskError { has_confirmed: true, .. }
@@ -63,7 +63,7 @@ impl Conclusion {
     }
 
     /// If the trace has a gap between a change and the blamed step, the first such mistake may lie in that gap.
-    pub fn unless_after_gap(self, flow: &Flow<'_>, change: Option<&Operation>) -> Self {
+    pub(crate) fn unless_after_gap(self, flow: &Flow<'_>, change: Option<&Operation>) -> Self {
         let is_after_gap = |(step, change): (StepId, &Operation)| {
             change.complete.ns < flow[step].ns && !flow.covers(change.complete.ns, flow[step].ns)
         };

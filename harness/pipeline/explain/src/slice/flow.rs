@@ -136,7 +136,7 @@ impl<'a> Index<MessageId> for Flow<'a> {
 
 impl<'a> Flow<'a> {
     /// The steps of a node within a range.
-    pub fn steps_of(
+    pub(crate) fn steps_of(
         &self,
         node: NodeIndex,
         range: impl RangeBounds<StepId>,
@@ -156,7 +156,7 @@ impl<'a> Flow<'a> {
     }
 
     /// The first step at or after a time. If there is none, the result only serves as the bound of a range.
-    pub fn first_step_from(&self, ns: u64) -> StepId {
+    pub(crate) fn first_step_from(&self, ns: u64) -> StepId {
         StepId(self.steps.partition_point(|step| step.ns < ns))
     }
 
@@ -171,7 +171,7 @@ impl<'a> Flow<'a> {
     }
 
     /// The facts that all nodes reported at one time, each with its step.
-    pub fn facts_at(&self, ns: u64) -> impl Iterator<Item = (StepId, &'a Fact)> {
+    pub(crate) fn facts_at(&self, ns: u64) -> impl Iterator<Item = (StepId, &'a Fact)> {
         let Range { start, end } = self.between(ns, ns);
         let facts = |step: StepId| self[step].facts.iter().map(move |fact| (step, *fact));
         (start.0..end.0).map(StepId).flat_map(facts)
@@ -196,7 +196,7 @@ impl<'a> Flow<'a> {
     }
 
     /// The facts that a node reported within a range, each with its step.
-    pub fn facts_of(
+    pub(crate) fn facts_of(
         &self,
         node: NodeIndex,
         range: impl RangeBounds<StepId>,
@@ -220,7 +220,10 @@ impl<'a> Flow<'a> {
     }
 
     /// The messages that carry the tag of an operation, except those to and from unrelated parts.
-    pub fn carrying(&self, operation: u64) -> impl DoubleEndedIterator<Item = MessageId> + Clone {
+    pub(crate) fn carrying(
+        &self,
+        operation: u64,
+    ) -> impl DoubleEndedIterator<Item = MessageId> + Clone {
         let messages = self.carrying_anywhere(operation);
         messages.filter(|it| self.is_related(self[*it].from) && self.is_related(self[*it].to))
     }
@@ -233,7 +236,7 @@ impl<'a> Flow<'a> {
     }
 
     /// All messages that carry the tag of an operation.
-    pub fn carrying_anywhere(
+    pub(crate) fn carrying_anywhere(
         &self,
         operation: u64,
     ) -> impl DoubleEndedIterator<Item = MessageId> + Clone {
@@ -241,7 +244,7 @@ impl<'a> Flow<'a> {
     }
 
     /// The facts about an operation, each with its step. Those of unrelated parts are left out.
-    pub fn noting(
+    pub(crate) fn noting(
         &self,
         operation: u64,
     ) -> impl DoubleEndedIterator<Item = (StepId, &'a Fact)> + Clone {
@@ -250,13 +253,13 @@ impl<'a> Flow<'a> {
     }
 
     /// The step in which an operation first took effect, at any node.
-    pub fn first_effect(&self, operation: u64) -> Option<StepId> {
+    pub(crate) fn first_effect(&self, operation: u64) -> Option<StepId> {
         let mut facts = self.noting(operation);
         facts.find(|(_, fact)| matches!(fact, Fact::Effect { .. })).map(|(step, _)| step)
     }
 
     /// The step that reported a fact.
-    pub fn step_of(&self, record: &FactRecord) -> Option<StepId> {
+    pub(crate) fn step_of(&self, record: &FactRecord) -> Option<StepId> {
         let mut facts = self.facts_of(record.node, self.between(record.ns, record.ns));
         facts.find(|(_, fact)| **fact == record.fact).map(|(step, _)| step)
     }
@@ -282,14 +285,14 @@ impl<'a> Flow<'a> {
     }
 
     /// The arrival of the message that a step acts on: the call that it answers, or else the one that set it in motion.
-    pub fn prompted_by(&self, step: StepId) -> Option<(StepId, MessageId)> {
+    pub(crate) fn prompted_by(&self, step: StepId) -> Option<(StepId, MessageId)> {
         let answered = self[step].sent.iter().find_map(|reply| self[*reply].call);
         let message = self[step].message().or(answered).or(self[self.begun_by(step)].message())?;
         Some((self[message].received.iter().copied().rfind(|arrival| *arrival <= step)?, message))
     }
 
     /// The first attempt of a message that its sender may have had to repeat.
-    pub fn first_attempt(&self, message: MessageId) -> MessageId {
+    pub(crate) fn first_attempt(&self, message: MessageId) -> MessageId {
         let repeats = |later: &MessageId| {
             let Trigger::Timer(Some(armed)) = self[self[*later].sent].trigger else { return None };
             self[armed].sent.iter().copied().find(|earlier| {
@@ -314,7 +317,7 @@ impl<'a> Flow<'a> {
     }
 
     /// The step in which a node stored the message of this step, which may have been after some work or a wait.
-    pub fn stored_in(&self, arrival: StepId) -> Option<StepId> {
+    pub(crate) fn stored_in(&self, arrival: StepId) -> Option<StepId> {
         if self[arrival].has_written {
             return Some(arrival);
         }
@@ -332,7 +335,7 @@ impl<'a> Flow<'a> {
     }
 
     /// Whether two nodes do the same job, as `db-1` and `db-2` do.
-    pub fn are_alike(&self, node: NodeIndex, other: NodeIndex) -> bool {
+    pub(crate) fn are_alike(&self, node: NodeIndex, other: NodeIndex) -> bool {
         self.timeline.group(node) == self.timeline.group(other)
     }
 }

@@ -16,7 +16,7 @@ const REPLIES_MAX: usize = 50;
 
 impl<'a> Miss<'a> {
     /// A node took over after a store had confirmed the change, and nothing that the store sent to it contained the change.
-    pub fn loaded_without(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
+    pub(crate) fn loaded_without(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let source = self.reads.last()?;
         let (node, until) = (source.node, source.answered);

@@ -219,7 +219,7 @@ impl<'a> Miss<'a> {
     }
 
     /// Explains why a node's copy lacked the change in the step `until`.
-    pub fn why_absent(
+    pub(crate) fn why_absent(
         &self,
         tracer: &mut Tracer<'a>,
         node: NodeIndex,
@@ -279,7 +279,7 @@ impl<'a> Miss<'a> {
     }
 
     /// The source of the read, if it answered in this step with the combined replies of its peers.
-    pub fn quorum_read(&self, flow: &Flow<'_>, until: StepId) -> Option<&Visit> {
+    pub(crate) fn quorum_read(&self, flow: &Flow<'_>, until: StepId) -> Option<&Visit> {
         self.reads.last().filter(|source| {
             source.answered == until && source.is_quorum(flow) && !source.replies.is_empty()
         })
@@ -351,7 +351,7 @@ impl<'a> Miss<'a> {
     }
 
     /// The change was acknowledged and never took effect, although other changes do so at a node behind the one that answers.
-    pub fn never_applied(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
+    pub(crate) fn never_applied(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         if self.spread.effect().is_some() || !flow.follows(self.change, u64::MAX) {
             return None;
@@ -397,7 +397,7 @@ impl<'a> Miss<'a> {
     }
 
     /// The change never took effect, although the node that acknowledges other changes has applied them by then.
-    pub fn acknowledged_in_vain(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
+    pub(crate) fn acknowledged_in_vain(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         if self.spread.effect().is_some() {
             return None;
@@ -441,7 +441,7 @@ impl<'a> Miss<'a> {
     }
 
     /// Two nodes accepted the change and the older one that won, and the clock of one of them was wrong.
-    pub fn wrong_clock(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
+    pub(crate) fn wrong_clock(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let older = self.older_change(tracer)?;
         let newer = self.writes.last()?;

@@ -128,7 +128,7 @@ impl Outage<'_> {
     }
 
     /// The last node accepted the request when the last operations that it had completed were all too old for their clients.
-    pub fn backlogged(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
+    pub(crate) fn backlogged(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let arrival = flow[self.deepest].arrival()?;
         let node = flow[arrival].node;
@@ -156,7 +156,7 @@ impl Outage<'_> {
     }
 
     /// No node had the exclusive role that one had before, or that role moved again and again.
-    pub fn no_leader(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
+    pub(crate) fn no_leader(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
         let Self { from_ns, to_ns, .. } = *self;
         let timeline = tracer.flow.timeline;
         let last = timeline.takeovers(0..=to_ns).next_back()?;

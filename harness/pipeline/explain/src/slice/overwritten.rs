@@ -14,7 +14,7 @@ use super::unexpected::stores_value;
 
 impl<'a> Miss<'a> {
     /// The change whose value the read returned.
-    pub fn older_change(&self, tracer: &Tracer<'a>) -> Option<&'a Operation> {
+    pub(crate) fn older_change(&self, tracer: &Tracer<'a>) -> Option<&'a Operation> {
         let read = self.read?;
         // A compare-and-set that succeeds has read the value that it expects.
         let seen = match read.argument.as_pair() {
@@ -32,7 +32,7 @@ impl<'a> Miss<'a> {
     }
 
     /// Explains a copy that got the old value after the change had taken effect.
-    pub fn follow_old_value(
+    pub(crate) fn follow_old_value(
         &self,
         tracer: &mut Tracer<'a>,
         node: NodeIndex,
@@ -155,7 +155,7 @@ impl<'a> Miss<'a> {
     }
 
     /// The message of this step announced the change before it took effect, when the old value was still the current one.
-    pub fn announced_early(&self, tracer: &Tracer<'a>, told: StepId) -> Option<Conclusion> {
+    pub(crate) fn announced_early(&self, tracer: &Tracer<'a>, told: StepId) -> Option<Conclusion> {
         let flow = tracer.flow;
         let announcement = flow[told].message()?;
         let (node, copy, sent) =
@@ -173,7 +173,11 @@ impl<'a> Miss<'a> {
     }
 
     /// The message of this step was an invalidation, which a fault kept the cache from carrying out.
-    pub fn invalidation_dropped(&self, tracer: &Tracer<'a>, told: StepId) -> Option<Conclusion> {
+    pub(crate) fn invalidation_dropped(
+        &self,
+        tracer: &Tracer<'a>,
+        told: StepId,
+    ) -> Option<Conclusion> {
         let flow = tracer.flow;
         let invalidation = flow[told].message().filter(|it| is_dropped(flow, *it))?;
         let mut steps = tracer.blank();
@@ -207,7 +211,7 @@ impl<'a> Miss<'a> {
     }
 
     /// Another change to the key had been computed before the store had this one, and was written after it.
-    pub fn lost_to_rival(
+    pub(crate) fn lost_to_rival(
         &self,
         tracer: &Tracer<'a>,
         store: NodeIndex,
@@ -226,7 +230,7 @@ impl<'a> Miss<'a> {
     }
 
     /// The change was decided on a value that another change had already replaced.
-    pub fn follow_lost_update(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
+    pub(crate) fn follow_lost_update(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let update = self.read.filter(|read| !tracer.only_reads(read))?;
         let stored = flow.first_effect(update.id)?;

@@ -12,7 +12,11 @@ use super::visit::Visit;
 
 impl<'a> Miss<'a> {
     /// The read heard from a majority, but the change had been acknowledged before a majority had it.
-    pub fn written_to_too_few(&self, tracer: &Tracer<'a>, source: &Visit) -> Option<Conclusion> {
+    pub(crate) fn written_to_too_few(
+        &self,
+        tracer: &Tracer<'a>,
+        source: &Visit,
+    ) -> Option<Conclusion> {
         let flow = tracer.flow;
         let decider = self.writes.last().filter(|it| flow.are_alike(it.node, source.node))?;
         let members = flow.peers(decider.node).count();

@@ -17,7 +17,7 @@ const TOKENS: [&str; 3] = ["at_least", "after", "token"];
 
 impl<'a> Miss<'a> {
     /// A gateway that sends changes to one kind of node has sent this read to another kind.
-    pub fn misrouted(&self, tracer: &Tracer<'a>, read: &Operation) -> Option<Conclusion> {
+    pub(crate) fn misrouted(&self, tracer: &Tracer<'a>, read: &Operation) -> Option<Conclusion> {
         let flow = tracer.flow;
         let [.., gateway, source] = &self.reads[..] else { return None };
         let decider = self.writes.last().or(self.shown_by.as_ref())?;
@@ -58,7 +58,7 @@ impl<'a> Miss<'a> {
     }
 
     /// Whether the read asked its source for a position that includes the change; `None` if it named no position.
-    pub fn token_covers_change(&self, tracer: &Tracer<'a>) -> Option<bool> {
+    pub(crate) fn token_covers_change(&self, tracer: &Tracer<'a>) -> Option<bool> {
         let flow = tracer.flow;
         let asked_for = number(flow[self.reads.last()?.request].term(), &TOKENS)?;
         let mut facts = flow.noting(self.change.id);
@@ -69,7 +69,7 @@ impl<'a> Miss<'a> {
     }
 
     /// The source of the read had passed it on, got no answer, and answered by itself.
-    pub fn fell_back(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
+    pub(crate) fn fell_back(&self, tracer: &Tracer<'a>) -> Option<Conclusion> {
         let flow = tracer.flow;
         let (read, source) = self.read.zip(self.reads.last())?;
         // A node that makes a change calls its peers to replicate it, and not to ask them.

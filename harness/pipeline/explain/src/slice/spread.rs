@@ -157,13 +157,13 @@ impl<'a> Spread<'a> {
     }
 
     /// Whether the change's value identifies it in a message without its tag. An increment's value does not.
-    pub fn is_recognisable(&self) -> bool {
+    pub(crate) fn is_recognisable(&self) -> bool {
         self.value.is_some() && matches!(self.change.function.as_str(), "write" | "cas" | "add")
     }
 
     /// Whether the nodes sent calls about the change's key that may carry it in a form which Wrack cannot recognise, as a new total
     /// carries an increment. Nothing can then be said about where the change did not get.
-    pub fn is_obscured(&self) -> bool {
+    pub(crate) fn is_obscured(&self) -> bool {
         let flow = self.flow;
         let is_tagged = flow.carrying(self.change.id).any(|it| flow.is_server(flow[it].from));
         let in_flight = flow.between(self.change.invoke.ns, self.change.complete.ns);
@@ -184,7 +184,7 @@ impl<'a> Spread<'a> {
     }
 
     /// Whether a message contains the change's value. A reply need not repeat the key of its call.
-    pub fn has_value_in(&self, message: MessageId) -> bool {
+    pub(crate) fn has_value_in(&self, message: MessageId) -> bool {
         let Some(value) = self.value else { return false };
         let message = &self.flow[message];
         if self.flow[message.sent].ns < self.change.invoke.ns {
@@ -234,7 +234,7 @@ impl<'a> Spread<'a> {
     }
 
     /// The first of those steps whose copy has survived all crashes up to `until`, because the node had synced it.
-    pub fn surviving_arrival(&self, node: NodeIndex, until: StepId) -> Option<StepId> {
+    pub(crate) fn surviving_arrival(&self, node: NodeIndex, until: StepId) -> Option<StepId> {
         let flow = self.flow;
         self.arrivals(node, until).find(|arrival| {
             if flow[*arrival].failed_in.is_some() {
@@ -256,12 +256,12 @@ impl<'a> Spread<'a> {
     }
 
     /// Whether a node reported the effect of the change.
-    pub fn has_effect_at(&self, node: NodeIndex) -> bool {
+    pub(crate) fn has_effect_at(&self, node: NodeIndex) -> bool {
         self.positions.contains_key(&node)
     }
 
     /// Whether a fact of a node says that it has the change.
-    pub fn is_shown_by(&self, node: NodeIndex, fact: &Fact) -> bool {
+    pub(crate) fn is_shown_by(&self, node: NodeIndex, fact: &Fact) -> bool {
         let timeline = self.flow.timeline;
         let mut positions = self.positions.iter();
         let own_part =

@@ -22,13 +22,13 @@ pub(super) struct Steps {
 }
 
 impl Steps {
-    pub fn add_operation(&mut self, operation: u64) {
+    pub(crate) fn add_operation(&mut self, operation: u64) {
         if !self.operations.contains(&operation) {
             self.operations.push(operation);
         }
     }
 
-    pub fn add_act(&mut self, step: StepId, act: Act) {
+    pub(crate) fn add_act(&mut self, step: StepId, act: Act) {
         let order = match act {
             Act::Received { .. } | Act::TimedOut | Act::Synced { .. } | Act::CutOff => 0,
             Act::Reported { .. } => 1,
@@ -43,7 +43,7 @@ impl Steps {
         }
     }
 
-    pub fn add_untraced(&mut self, event: Event) {
+    pub(crate) fn add_untraced(&mut self, event: Event) {
         if !self.untraced.contains(&event) {
             self.untraced.push(event);
         }

@@ -70,7 +70,7 @@ pub(super) struct Crash {
 
 impl<'a> Miss<'a> {
     /// The first crash of a node after it had last received the change, if it had confirmed the change before.
-    pub fn crash_after_confirming(
+    pub(crate) fn crash_after_confirming(
         &self,
         tracer: &Tracer<'a>,
         node: NodeIndex,
@@ -87,7 +87,7 @@ impl<'a> Miss<'a> {
     }
 
     /// The node had the change, crashed, and did not get it again.
-    pub fn lost_in_crash(
+    pub(crate) fn lost_in_crash(
         &self,
         tracer: &Tracer<'a>,
         node: NodeIndex,

@@ -58,7 +58,7 @@ impl<'a> Tracer<'a> {
         Self::new(self.flow, self.anomaly)
     }
 
-    pub fn into_steps(self) -> Steps {
+    pub(crate) fn into_steps(self) -> Steps {
         self.steps
     }
 
@@ -73,7 +73,7 @@ impl<'a> Tracer<'a> {
     }
 
     /// Shows steps that only help the reader. A fault that touched nothing else is not named.
-    pub fn add_context(&mut self, show: impl FnOnce(&mut Self)) {
+    pub(crate) fn add_context(&mut self, show: impl FnOnce(&mut Self)) {
         let steps = self.steps.included.clone();
         let messages = self.steps.messages.clone();
         show(self);
@@ -88,12 +88,12 @@ impl<'a> Tracer<'a> {
         self.asides = self.shown_steps().filter(|step| !own.contains(step)).collect();
     }
 
-    pub fn shown_messages(&self) -> impl Iterator<Item = MessageId> {
+    pub(crate) fn shown_messages(&self) -> impl Iterator<Item = MessageId> {
         self.steps.shown_messages.iter().copied()
     }
 
     /// The steps that have an event, in order.
-    pub fn shown_steps(&self) -> impl Iterator<Item = StepId> {
+    pub(crate) fn shown_steps(&self) -> impl Iterator<Item = StepId> {
         self.steps.acts.keys().map(|(step, _)| *step)
     }
 
@@ -105,7 +105,7 @@ impl<'a> Tracer<'a> {
         self.steps.shown_messages.contains(&message)
     }
 
-    pub fn event_count(&self) -> usize {
+    pub(crate) fn event_count(&self) -> usize {
         self.steps.acts.values().map(Vec::len).sum::<usize>() + self.steps.untraced.len()
     }
 
@@ -113,7 +113,7 @@ impl<'a> Tracer<'a> {
         self.flow.timeline.run.functions.only_reads(operation)
     }
 
-    pub fn show_fact(&mut self, step: StepId, fact: &Fact) {
+    pub(crate) fn show_fact(&mut self, step: StepId, fact: &Fact) {
         let here = &self.flow[step];
         let failpoint = match fact {
             Fact::Crashed | Fact::Paused => self.flow.timeline.failpoint(here.node, here.ns),
@@ -129,7 +129,7 @@ impl<'a> Tracer<'a> {
     }
 
     /// Shows a fact, and returns its step if the trace has it.
-    pub fn show_record(&mut self, record: &FactRecord) -> Option<StepId> {
+    pub(crate) fn show_record(&mut self, record: &FactRecord) -> Option<StepId> {
         let step = self.flow.step_of(record);
         match step {
             Some(step) => self.show_fact(step, &record.fact),
@@ -143,14 +143,18 @@ impl<'a> Tracer<'a> {
     }
 
     /// Shows a crash, a pause, a restart or the end of a pause.
-    pub fn show_life(&mut self, step: StepId) {
+    pub(crate) fn show_life(&mut self, step: StepId) {
         if let Some(fact) = self.flow[step].facts.first() {
             self.show_fact(step, fact);
         }
     }
 
     /// Shows the last call between two parts that failed for an operation. It may have led to a retry or a fallback.
-    pub fn show_failed_call(&mut self, operation: &Operation, range: impl RangeBounds<StepId>) {
+    pub(crate) fn show_failed_call(
+        &mut self,
+        operation: &Operation,
+        range: impl RangeBounds<StepId>,
+    ) {
         let flow = self.flow;
         let fallback = |call: MessageId| {
             flow.fallback(call, operation.id).filter(|it| range.contains(&flow[*it].sent))
@@ -178,14 +182,14 @@ impl<'a> Tracer<'a> {
     }
 
     /// Shows the first crash of a node within a range, if there is one.
-    pub fn show_crash(&mut self, node: NodeIndex, range: impl RangeBounds<StepId>) {
+    pub(crate) fn show_crash(&mut self, node: NodeIndex, range: impl RangeBounds<StepId>) {
         if let Some(crash) = self.flow.first(Trigger::Crash, node, range) {
             self.show_life(crash);
         }
     }
 
     /// Shows the crash or the pause of a node that was stopped during a step of another node.
-    pub fn show_stop(&mut self, node: NodeIndex, during: StepId) {
+    pub(crate) fn show_stop(&mut self, node: NodeIndex, during: StepId) {
         let flow = self.flow;
         let is_stop =
             |step: &StepId| matches!(flow[*step].trigger, Trigger::Crash | Trigger::Pause);
@@ -198,7 +202,12 @@ impl<'a> Tracer<'a> {
     }
 
     /// Shows the last crash of a node between two steps, and returns the step of its restart.
-    pub fn show_restart(&mut self, node: NodeIndex, from: StepId, to: StepId) -> Option<StepId> {
+    pub(crate) fn show_restart(
+        &mut self,
+        node: NodeIndex,
+        from: StepId,
+        to: StepId,
+    ) -> Option<StepId> {
         let flow = self.flow;
         let boot = flow
             .steps_of(node, from..=to)
@@ -211,7 +220,7 @@ impl<'a> Tracer<'a> {
     }
 
     /// Shows that a node took a role, and follows what kept the former holder from stopping that.
-    pub fn show_takeover(&mut self, role: Role<'_>, former: NodeIndex) {
+    pub(crate) fn show_takeover(&mut self, role: Role<'_>, former: NodeIndex) {
         let flow = self.flow;
         self.show_record(&flow.timeline.role_record(role));
         let before = flow.first_step_from(role.since_ns.saturating_sub(TAKEOVER_NS));
@@ -245,7 +254,7 @@ impl<'a> Tracer<'a> {
         self.steps.included.extend(flow.steps_of(role.node, before..taken));
     }
 
-    pub fn show_answer(&mut self, operation: &Operation, visit: &Visit) {
+    pub(crate) fn show_answer(&mut self, operation: &Operation, visit: &Visit) {
         let consulted = visit.consulted(self.flow);
         let is_cached = self.is_cached(operation, visit);
         let request = self.transfer(visit.request, Some(visit.asked), Some(operation.id));
@@ -264,7 +273,7 @@ impl<'a> Tracer<'a> {
         })
     }
 
-    pub fn show_sending(&mut self, message: MessageId, operation: Option<u64>) {
+    pub(crate) fn show_sending(&mut self, message: MessageId, operation: Option<u64>) {
         let transfer = self.transfer(message, self.flow[message].arrival(), operation);
         self.steps.add_act(self.flow[message].sent, Act::Sent(transfer));
         self.steps.shown_messages.insert(message);
@@ -272,7 +281,7 @@ impl<'a> Tracer<'a> {
     }
 
     /// Shows the arrival of a message, or its sending if it was lost.
-    pub fn show_message(&mut self, message: MessageId, operation: Option<u64>) {
+    pub(crate) fn show_message(&mut self, message: MessageId, operation: Option<u64>) {
         match self.flow[message].arrival() {
             Some(arrival) => self.show_arrival(arrival, operation),
             None => self.show_sending(message, operation),
@@ -280,7 +289,7 @@ impl<'a> Tracer<'a> {
     }
 
     /// Shows the message that triggered a step, if one did.
-    pub fn show_arrival(&mut self, step: StepId, operation: Option<u64>) {
+    pub(crate) fn show_arrival(&mut self, step: StepId, operation: Option<u64>) {
         let Some(message) = self.flow[step].message() else { return };
         let transfer = self.transfer(message, Some(step), operation);
         let is_again = self.flow[message].arrival() != Some(step);
@@ -322,12 +331,12 @@ impl<'a> Tracer<'a> {
     }
 
     /// Counts a message and its replies to the slice without showing them.
-    pub fn include_message(&mut self, message: MessageId) {
+    pub(crate) fn include_message(&mut self, message: MessageId) {
         self.steps.messages.insert(message);
         self.steps.messages.extend(&self.flow[message].replies);
     }
 
-    pub fn include_visit(&mut self, visit: &Visit) {
+    pub(crate) fn include_visit(&mut self, visit: &Visit) {
         self.steps.included.extend([visit.asked, visit.answered]);
         for message in visit.calls.iter().chain([&visit.request, &visit.reply]) {
             self.include_message(*message);
@@ -335,7 +344,7 @@ impl<'a> Tracer<'a> {
     }
 
     /// Counts the messages and facts of an operation up to a step to the slice.
-    pub fn include_operation(&mut self, operation: &Operation, until: StepId) {
+    pub(crate) fn include_operation(&mut self, operation: &Operation, until: StepId) {
         let flow = self.flow;
         self.steps.add_operation(operation.id);
         // A fault in any other part can delay the operation or make it fail.
@@ -351,7 +360,7 @@ impl<'a> Tracer<'a> {
     }
 
     /// Counts what a node did and what was sent to it between two steps to the slice. It explains why nothing arrived.
-    pub fn include_silence(&mut self, node: NodeIndex, from: StepId, to: StepId) {
+    pub(crate) fn include_silence(&mut self, node: NodeIndex, from: StepId, to: StepId) {
         let flow = self.flow;
         self.steps.included.extend(flow.steps_of(node, from..=to));
         for sender in 0..flow.timeline.servers() {

@@ -33,12 +33,12 @@ impl Visit {
     }
 
     /// Whether it combined the replies of several nodes, as a quorum read does.
-    pub fn is_quorum(&self, flow: &Flow<'_>) -> bool {
+    pub(crate) fn is_quorum(&self, flow: &Flow<'_>) -> bool {
         self.calls.iter().any(|call| self.has_fanned_out(flow, *call))
     }
 
     /// Whether it asked several nodes the same thing at once, and so decided the result itself.
-    pub fn has_fanned_out(&self, flow: &Flow<'_>, call: MessageId) -> bool {
+    pub(crate) fn has_fanned_out(&self, flow: &Flow<'_>, call: MessageId) -> bool {
         let is_twin = |other: &MessageId| {
             *other != call
                 && flow[*other].sent == flow[call].sent

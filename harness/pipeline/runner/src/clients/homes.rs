@@ -32,7 +32,7 @@ impl<'a> Homes<'a> {
     }
 
     /// The name of the region of a node or client.
-    pub fn region_of(&self, member: &str) -> Option<&'a SmolStr> {
+    pub(crate) fn region_of(&self, member: &str) -> Option<&'a SmolStr> {
         self.regions.get(member).map(|region| &region.name)
     }
 

@@ -68,7 +68,7 @@ impl Turn {
         Self::Cycle(seed - offset.div_ceil(plan.every).min(plan.steps))
     }
 
-    pub fn planned_step(self) -> Option<u64> {
+    pub(crate) fn planned_step(self) -> Option<u64> {
         if let Self::Planned(step) = self { Some(step) } else { None }
     }
 }
@@ -92,7 +92,7 @@ impl<'a> ThemeOrder<'a> {
     }
 
     /// The number of seeds, counted from 0, that cover the plan and one cycle.
-    pub fn first_round(&self) -> u64 {
+    pub(crate) fn first_round(&self) -> u64 {
         self.spacing.first_round()
     }
 }

@@ -15,7 +15,7 @@ const DEPENDENCIES: [&str; 6] =
 const ENTRIES_MAX: usize = 50_000;
 
 /// The frames that belong neither to a runtime nor to a dependency, the innermost first. With sources, only those that have one.
-pub fn own_frames(stack: &Stack) -> impl Iterator<Item = &Frame> {
+pub(crate) fn own_frames(stack: &Stack) -> impl Iterator<Item = &Frame> {
     let own = stack.frames.iter().filter(|frame| frame.is_own && !is_dependency(&frame.file));
     let has_sources = own.clone().any(|frame| !frame.file.is_empty());
     own.filter(move |frame| !has_sources || !frame.file.is_empty())
@@ -26,7 +26,7 @@ fn is_dependency(path: &str) -> bool {
 }
 
 /// The first of these lines whose file is below the working folder, or below that of the system.
-pub fn first_in_project<'a>(
+pub(crate) fn first_in_project<'a>(
     here: &Path,
     lines: impl Iterator<Item = (&'a str, usize)>,
 ) -> Option<Location> {

@@ -52,7 +52,7 @@ impl Ledger {
     }
 
     /// Whether enough of this number of seeds have tested each thing that a seed can miss by chance.
-    pub fn has_made_up_for_chance(&self, seeds: u64) -> bool {
+    pub(crate) fn has_made_up_for_chance(&self, seeds: u64) -> bool {
         let required = self.others.values().filter(|counts| counts.accepted_by.is_none());
         required.filter(|counts| counts.depends_on_seed).all(|counts| counts.is_tested(seeds))
     }
@@ -69,9 +69,9 @@ impl Counts {
 
 impl Group {
     /// The name of the entry for an expected anomaly that too few seeds showed.
-    pub const EXPECTED_VIOLATION: &str = "the expected violation";
+    pub(crate) const EXPECTED_VIOLATION: &str = "the expected violation";
     /// The name of the entry for runs that are invalid without an anomaly.
-    pub const VALID_VERDICT: &str = "a valid verdict";
+    pub(crate) const VALID_VERDICT: &str = "a valid verdict";
 
     /// What became of each thing that the scenario asks for. The result of the group follows from it.
     pub fn account(&self) -> Account {

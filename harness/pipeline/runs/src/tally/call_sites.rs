@@ -29,7 +29,7 @@ pub struct SweepCallSites(BTreeMap<String, CallSiteTally>);
 
 impl SweepCallSites {
     /// The call sites in the events of one run.
-    pub fn from_events(events: &[Event]) -> Self {
+    pub(crate) fn from_events(events: &[Event]) -> Self {
         let mut places = BTreeMap::new();
         for event in events {
             if let EventKind::Place(Passed { id, act, words, .. }) = &event.kind {

@@ -56,12 +56,12 @@ impl Figures {
     }
 
     /// Whether clients sent less while the system was slow, in any seed.
-    pub fn has_less_load(&self) -> bool {
+    pub(crate) fn has_less_load(&self) -> bool {
         self.caveats.iter().any(|caveat| caveat.changes_the_load())
     }
 
     /// Whether many requests ended in an error, in any seed.
-    pub fn has_many_errors(&self) -> bool {
+    pub(crate) fn has_many_errors(&self) -> bool {
         self.caveats.contains(&Caveat::ManyErrors)
     }
 

@@ -39,7 +39,7 @@ pub struct Breach {
 
 impl Breach {
     /// Ends the name of a finding that is an excess. Baselines store it.
-    pub const TOO_MANY: &str = " (too many)";
+    pub(crate) const TOO_MANY: &str = " (too many)";
 
     /// The suffix that distinguishes an excess from a loss under the same guarantee.
     pub fn suffix(&self) -> &'static str {

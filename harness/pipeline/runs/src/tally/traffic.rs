@@ -71,7 +71,7 @@ impl CallTraffic {
 
     /// The geometric mean of the successful calls' latencies. Unlike the mean, it hardly depends on a few slow calls, and
     /// unlike the median, it does not jump between a fast and a slow endpoint.
-    pub fn typical_latency_ns(&self) -> u64 {
+    pub(crate) fn typical_latency_ns(&self) -> u64 {
         libm::exp(self.log_latency_milli as f64 / 1e3 / self.ok.max(1) as f64) as u64
     }
 }

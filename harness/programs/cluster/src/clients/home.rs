@@ -22,7 +22,7 @@ impl SharedHome {
         self.home.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn is_nearest(&self, member: usize) -> bool {
+    pub(crate) fn is_nearest(&self, member: usize) -> bool {
         self.lock().by_distance().next().is_some_and(|nearest| self.members[nearest] == member)
     }
 

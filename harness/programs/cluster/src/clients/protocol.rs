@@ -228,7 +228,7 @@ impl Connections {
     }
 
     /// The output of the last program that has ended since the previous call.
-    pub fn take_output(&mut self) -> Option<command::Output> {
+    pub(crate) fn take_output(&mut self) -> Option<command::Output> {
         self.0.get_mut(&None)?.take_output()
     }
 

@@ -97,7 +97,7 @@ impl Recovery {
     }
 
     /// Turns an operation into a read if its key is unread. Every second other one reads the newest unread key.
-    pub fn steer(&mut self, planned: &mut PlannedOperation) {
+    pub(crate) fn steer(&mut self, planned: &mut PlannedOperation) {
         self.foremost = self.foremost.max(planned.number);
         let (Argument::Value(argument) | Argument::FromSeen(argument)) = &planned.argument;
         let is_own = |part: &Part| part.is_addressed_by(&planned.key, argument);

@@ -89,7 +89,7 @@ impl<'a> Route<'a> {
     }
 
     /// Replaces its line by one that is not connected.
-    pub fn take_line(&mut self) -> Line {
+    pub(crate) fn take_line(&mut self) -> Line {
         let unused = Line::new(self.line.context.clone());
         std::mem::replace(&mut self.line, unused)
     }

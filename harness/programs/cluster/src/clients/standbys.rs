@@ -36,7 +36,7 @@ impl Standbys {
     }
 
     /// Whether a standby may give this answer to a function, so that another member should be asked.
-    pub fn may_have_given(&self, function: &str, answer: &Answer) -> bool {
+    pub(crate) fn may_have_given(&self, function: &str, answer: &Answer) -> bool {
         let is_closed = self.are_closed && matches!(answer, Answer::NotSent(_));
         self.by_function.contains_key(function)
             && (is_closed || matches!(answer, Answer::Refused(_)))

@@ -108,7 +108,7 @@ impl Watcher {
         }
     }
 
-    pub fn unsubscribe(&mut self) {
+    pub(crate) fn unsubscribe(&mut self) {
         self.position = None;
         self.disconnect();
     }

@@ -61,7 +61,7 @@ impl Log {
     }
 
     /// What a process that has ended wrote, without the times.
-    pub fn log_tail(&self) -> LogTail {
+    pub(crate) fn log_tail(&self) -> LogTail {
         self.complete();
         let bytes = fs::read(&self.path).unwrap_or_default();
         let text = String::from_utf8_lossy(bytes.get(self.earlier_bytes..).unwrap_or_default());
@@ -176,7 +176,7 @@ impl UnmaskedLogs {
     }
 
     /// The lines of a log that follow so many others, without their times.
-    pub fn lines_after(&self, name: &str, length: usize) -> Vec<LogLine> {
+    pub(crate) fn lines_after(&self, name: &str, length: usize) -> Vec<LogLine> {
         let logs = self.lock();
         let entries = logs.get(name).into_iter().flatten().skip(length);
         entries.map(|(_, entry)| LogLine { ns: 0, node: 0, entry: entry.clone() }).collect()

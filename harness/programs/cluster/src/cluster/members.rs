@@ -299,7 +299,7 @@ impl Members {
     }
 
     /// Asks a member to end, so that it can restart with its new or its old version. Returns its process.
-    pub fn stop_for(&mut self, member: usize, is_upgraded: bool) -> Option<Process> {
+    pub(crate) fn stop_for(&mut self, member: usize, is_upgraded: bool) -> Option<Process> {
         self.upgraded[member] = is_upgraded;
         self.terminate(member);
         self.processes[member].take()

@@ -115,7 +115,7 @@ impl Provider {
     }
 
     /// Says if no call had a key where the description expects it. Either of them can be wrong.
-    pub fn note_on_keys(&self) -> Option<Note> {
+    pub(crate) fn note_on_keys(&self) -> Option<Note> {
         let calls = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
         let (KeyPlace::Header(place) | KeyPlace::Query(place) | KeyPlace::Body(place)) =
             self.described.idempotency_key.as_ref()?;

@@ -96,14 +96,14 @@ impl Restarts {
     }
 
     /// Lets a member that Wrack has killed start again as soon as faults let it.
-    pub fn start_soon(&mut self, member: usize) {
+    pub(crate) fn start_soon(&mut self, member: usize) {
         if !self.has_finished(member) && self.is_supervised(member) {
             self.members[member].stage = Stage::Waits { until_ns: 0 };
         }
     }
 
     /// Notes that a member is about to start. Returns false if it must stay down.
-    pub fn may_start(&mut self, member: usize, now_ns: u64) -> bool {
+    pub(crate) fn may_start(&mut self, member: usize, now_ns: u64) -> bool {
         let RestartState { stage, policy, .. } = &mut self.members[member];
         let is_strict = *stage == Stage::Steady && *policy == ExitPolicy::Forbidden;
         if is_strict || matches!(stage, Stage::Waits { .. } | Stage::OnTrial { .. }) {
@@ -124,7 +124,7 @@ impl Restarts {
     }
 
     /// Ends all delays, so that those which a fault has caused do not count against the recovery from it.
-    pub fn hurry(&mut self) {
+    pub(crate) fn hurry(&mut self) {
         for state in &mut self.members {
             state.delay_ns = 0;
             if let Stage::Waits { until_ns } = &mut state.stage {
@@ -147,7 +147,7 @@ impl Restarts {
     }
 
     /// Whether a member is down for good, so that no recovery can be expected.
-    pub fn has_lost_member(&self) -> bool {
+    pub(crate) fn has_lost_member(&self) -> bool {
         self.members.iter().any(|state| state.stage == Stage::Down)
     }
 
@@ -163,7 +163,7 @@ impl Restarts {
 
 impl Testbed {
     /// Takes over what has happened to members during the start.
-    pub fn record_start(&mut self) {
+    pub(crate) fn record_start(&mut self) {
         for member in (0..self.members.count()).filter(|it| self.members.start.has_ended(*it)) {
             self.restarts.members[member].stage = Stage::Finished;
             self.shared.observe_at(0, member, EventKind::Finished);
@@ -184,7 +184,7 @@ impl Testbed {
     }
 
     /// Records the exits since the last call, and starts the members that are due.
-    pub fn attend_exits(&mut self) {
+    pub(crate) fn attend_exits(&mut self) {
         let now_ns = self.now_ns();
         let Restarts { looked_ns, knows_exits, .. } = self.restarts;
         (self.restarts.looked_ns, self.restarts.knows_exits) =
@@ -236,7 +236,7 @@ impl Testbed {
     }
 
     /// Whether the end of the run must wait, to see if a restarted member stays up.
-    pub fn awaits_restarts(&self) -> bool {
+    pub(crate) fn awaits_restarts(&self) -> bool {
         let now_ns = self.now_ns();
         let is_open = |member| self.is_free(member) && self.restarts.is_undecided(member, now_ns);
         !self.stops.is_empty() || (0..self.members.count()).any(is_open)

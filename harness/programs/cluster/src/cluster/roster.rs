@@ -56,7 +56,7 @@ impl Roster {
         self.withheld.extend(operation.map(|name| (by, name)));
     }
 
-    pub fn has_open_requests(&self, member: usize) -> bool {
+    pub(crate) fn has_open_requests(&self, member: usize) -> bool {
         Arc::strong_count(&self.requests[member]) > 1
     }
 }
@@ -72,19 +72,19 @@ impl SystemContext {
     }
 
     /// The members that clients call now; at least one.
-    pub fn callable(&self) -> Vec<usize> {
+    pub(crate) fn callable(&self) -> Vec<usize> {
         let (to, roster) = (self.system.client.to.iter().copied(), self.roster());
         to.filter(|member| roster.statuses[*member] == Status::Inside).collect()
     }
 
     /// The other members of its kind that are inside.
-    pub fn peers_inside(&self, member: usize) -> Vec<usize> {
+    pub(crate) fn peers_inside(&self, member: usize) -> Vec<usize> {
         let kind = self.system.kind_of(member).members.clone();
         kind.filter(|other| *other != member && self.status(*other) == Status::Inside).collect()
     }
 
     /// Fills in `{peer}`. A member that is alone is its own peer.
-    pub fn with_peer(&self, member: usize, command: &str) -> String {
+    pub(crate) fn with_peer(&self, member: usize, command: &str) -> String {
         let peers = self.peers_inside(member);
         let chosen = Some(self.roster().peer).filter(|peer| peers.contains(peer));
         let peer = chosen.or(peers.first().copied()).unwrap_or(member);

@@ -13,7 +13,7 @@ pub(super) struct Socket {
 }
 
 impl Socket {
-    pub fn is_at(&self, address: SocketAddr) -> bool {
+    pub(crate) fn is_at(&self, address: SocketAddr) -> bool {
         let is_any = self.is_listening && self.address.is_unspecified();
         self.port == address.port() && (is_any || IpAddr::V4(self.address) == address.ip())
     }

@@ -127,7 +127,7 @@ impl Testbed {
     }
 
     /// Counts an action as an effect of its fault.
-    pub fn count_action(&self, fault: FaultHandle, began_ns: u64) {
+    pub(crate) fn count_action(&self, fault: FaultHandle, began_ns: u64) {
         self.shared.record(|recorder, now| recorder.touch_span(fault, 1, (began_ns, now)));
     }
 

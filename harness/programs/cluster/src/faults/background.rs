@@ -54,7 +54,7 @@ impl Background {
 }
 
 impl Testbed {
-    pub fn attend_background(&mut self) {
+    pub(crate) fn attend_background(&mut self) {
         let Some((job, mut attempts, began_ns)) =
             self.background.current.take().or_else(|| self.next_job())
         else {
@@ -125,7 +125,7 @@ impl Testbed {
     }
 
     /// Kills the command on the host of a member that crashes. It must not go on with files that have changed.
-    pub fn interrupt_background(&mut self, member: usize) {
+    pub(crate) fn interrupt_background(&mut self, member: usize) {
         let is_hit = |(job, attempts, _): &mut (Job, Attempts, u64)| {
             job.member == member && attempts.is_running()
         };
@@ -151,7 +151,7 @@ impl Testbed {
     }
 
     /// Notes the failed commands. One that has never succeeded, although no other fault had begun, leaves a doubt.
-    pub fn report_background(&mut self) {
+    pub(crate) fn report_background(&mut self) {
         for (name, Tally { successes, failures, last_error, is_disturbed }) in
             std::mem::take(&mut self.background.tallies)
         {

@@ -38,16 +38,16 @@ struct LossySyncs {
 
 impl Damages {
     /// For a run with bit rot, which is about to begin.
-    pub fn with_rot(members: &Members) -> io::Result<Self> {
+    pub(crate) fn with_rot(members: &Members) -> io::Result<Self> {
         let at_first = (0..members.count()).map(|member| members.sectors(member));
         Ok(Self { at_first: at_first.collect::<io::Result<_>>()?, ..Self::default() })
     }
 
-    pub fn add_rot(&mut self, fault: FaultHandle, node: NodeId, damage: Damage) {
+    pub(crate) fn add_rot(&mut self, fault: FaultHandle, node: NodeId, damage: Damage) {
         self.due.entry((fault, node.index())).or_default().push(damage);
     }
 
-    pub fn add_trouble(&mut self, fault: FaultHandle, node: NodeId, trouble: &DiskTrouble) {
+    pub(crate) fn add_trouble(&mut self, fault: FaultHandle, node: NodeId, trouble: &DiskTrouble) {
         let damage = match trouble {
             DiskTrouble::Error => event::Damage::FailedSyncs,
             DiskTrouble::Lying => event::Damage::FalseSyncs,
@@ -60,7 +60,7 @@ impl Damages {
 
 impl Testbed {
     /// Carries out the bit rot that is due.
-    pub fn attend_rot(&mut self) {
+    pub(crate) fn attend_rot(&mut self) {
         for ((fault, member), damages) in std::mem::take(&mut self.damages.due) {
             if self.members.runs(member) {
                 self.kill(member);
@@ -83,7 +83,7 @@ impl Testbed {
     }
 
     /// Empties the data folder of a member that is down.
-    pub fn lose_disk(&mut self, fault: FaultHandle, member: usize) {
+    pub(crate) fn lose_disk(&mut self, fault: FaultHandle, member: usize) {
         match self.members.replace_disk(member) {
             Ok(()) => self.note_damage(fault, member, event::Damage::LostDisk),
             Err(error) => self.failed(member, "given an empty disk", &error),
@@ -91,7 +91,7 @@ impl Testbed {
     }
 
     /// Notes that a new process of a member has not seen the syncs that failed so far.
-    pub fn count_failed_syncs_at_start(&mut self, member: usize) {
+    pub(crate) fn count_failed_syncs_at_start(&mut self, member: usize) {
         let now_ns = self.shared.now_ns();
         for ((fault, _), syncs) in self.damages.of_syncs.iter_mut().filter(|it| it.0.1 == member) {
             syncs.hits_before_start = self.net.touched(*fault);
@@ -101,7 +101,7 @@ impl Testbed {
 
     /// Records that syncs of a member have lost data before it exited. If only an earlier process saw them fail, the damage
     /// dates from the start of this process.
-    pub fn note_failed_syncs(&mut self, member: usize, exit_ns: u64) {
+    pub(crate) fn note_failed_syncs(&mut self, member: usize, exit_ns: u64) {
         for ((fault, _), syncs) in self.damages.of_syncs.iter_mut().filter(|it| it.0.1 == member) {
             let hits = self.net.touched(*fault);
             let has_seen_them = hits > syncs.hits_before_start;

@@ -18,7 +18,7 @@ const ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 53)
 pub(crate) type Outages = Vec<Server>;
 
 impl Testbed {
-    pub fn hide_names(
+    pub(crate) fn hide_names(
         &mut self,
         fault: FaultHandle,
         member: usize,

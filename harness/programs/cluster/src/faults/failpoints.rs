@@ -26,7 +26,7 @@ impl ArmedFailpoints {
 
 impl Testbed {
     /// Handles the members that have reached a trap, and lets those return whose time is over.
-    pub fn handle_failpoint_hits(&mut self) {
+    pub(crate) fn handle_failpoint_hits(&mut self) {
         if self.failpoints.set.is_empty() {
             return;
         }
@@ -52,7 +52,7 @@ impl Testbed {
         self.release_trapped(|_, until_ns| until_ns <= now_ns);
     }
 
-    pub fn clear_failpoints(&mut self, fault: FaultHandle) {
+    pub(crate) fn clear_failpoints(&mut self, fault: FaultHandle) {
         self.net.intervene(&Request::RemoveTraps(fault));
         self.handle_failpoint_hits();
         self.failpoints.set.remove(&fault);

@@ -7,7 +7,7 @@ use wrack_isolated_hosts::Disk;
 use crate::testbed::Testbed;
 
 impl Testbed {
-    pub fn count_full_disks(&mut self, was_busy: bool) {
+    pub(crate) fn count_full_disks(&mut self, was_busy: bool) {
         if self.context.system.is_supervised {
             return;
         }

@@ -76,7 +76,7 @@ impl Step {
 
 impl Testbed {
     /// Adds a join or a leave, by the name of its fault.
-    pub fn ask_for_change(&mut self, fault: FaultHandle, member: usize, name: &str) {
+    pub(crate) fn ask_for_change(&mut self, fault: FaultHandle, member: usize, name: &str) {
         self.changes.waiting.push_back((
             fault,
             member,
@@ -86,7 +86,7 @@ impl Testbed {
     }
 
     /// Takes the current change one step further, or begins the next one.
-    pub fn attend_changes(&mut self) {
+    pub(crate) fn attend_changes(&mut self) {
         let Some(mut change) = self.changes.current.take().or_else(|| self.next_change()) else {
             return;
         };

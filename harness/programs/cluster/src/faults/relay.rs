@@ -96,7 +96,7 @@ impl Relay {
     }
 
     /// The plain text of its connections with TLS.
-    pub fn take_decrypted(&self) -> Vec<Transfer> {
+    pub(crate) fn take_decrypted(&self) -> Vec<Transfer> {
         std::mem::take(&mut self.inner.decrypted.lock().unwrap_or_else(PoisonError::into_inner))
     }
 

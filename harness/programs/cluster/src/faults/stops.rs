@@ -28,7 +28,7 @@ impl Testbed {
         self.attend_stops();
     }
 
-    pub fn heal_stop(&mut self, fault: FaultHandle, member: usize) {
+    pub(crate) fn heal_stop(&mut self, fault: FaultHandle, member: usize) {
         match self.stops.get_mut(&(fault, member)) {
             Some(stop) => stop.is_healed = true,
             None => self.release(fault, NodeId(member as u16)),
@@ -40,7 +40,7 @@ impl Testbed {
     }
 
     /// Completes the stops of members that have exited, or whose time is up.
-    pub fn attend_stops(&mut self) {
+    pub(crate) fn attend_stops(&mut self) {
         let mut healed = Vec::new();
         for ((fault, member), stop) in std::mem::take(&mut self.stops) {
             if !self.has_stopped(member, &stop) {

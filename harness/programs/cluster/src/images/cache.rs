@@ -140,7 +140,7 @@ impl Cache {
     }
 
     /// The same, unless it was remembered too long ago.
-    pub fn recall_within(&self, key: &str, age_max: Duration) -> Option<Found> {
+    pub(crate) fn recall_within(&self, key: &str, age_max: Duration) -> Option<Found> {
         let age = self.record(key).metadata().ok()?.modified().ok()?.elapsed().ok()?;
         self.recall(key).filter(|_| age < age_max)
     }

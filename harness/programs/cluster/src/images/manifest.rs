@@ -15,7 +15,7 @@ use crate::images::settings::Configuration;
 use crate::images::{Images, about, refused, too_large};
 
 /// The most bytes of a document in JSON.
-pub const DOCUMENT_MAX: u64 = 16 << 20;
+pub(crate) const DOCUMENT_MAX: u64 = 16 << 20;
 /// The most indexes above a manifest.
 const DEPTH_MAX: usize = 4;
 

@@ -165,7 +165,7 @@ impl Hub {
     }
 
     /// Records that the run cannot begin, because a program has not answered its first messages.
-    pub fn give_up_on(&self, id: NodeId) {
+    pub(crate) fn give_up_on(&self, id: NodeId) {
         let objections = self.objections.borrow();
         let wrote = objections.get(&id).map(|why| format!("; it wrote {why}")).unwrap_or_default();
         self.give_up(format!("{} did not answer its first messages{wrote}", self.name(id)));
@@ -188,13 +188,13 @@ impl Hub {
     }
 
     /// The first of the programs that are furthest from being ready.
-    pub fn unready(&self) -> Option<NodeId> {
+    pub(crate) fn unready(&self) -> Option<NodeId> {
         let (stage, place) = self.stages.borrow().iter().copied().zip(0..).min()?;
         (stage != Stage::Ready).then_some(NodeId(place))
     }
 
     /// Whether the programs start as under Maelstrom: they hear each other at once, and get `topology` together.
-    pub fn starts_together(&self) -> bool {
+    pub(crate) fn starts_together(&self) -> bool {
         self.dialect.like_maelstrom && !self.has_begun.get()
     }
 
@@ -207,7 +207,7 @@ impl Hub {
     }
 
     /// Whether a program has waited for its `topology` long enough.
-    pub fn is_topology_due(&self, id: NodeId) -> bool {
+    pub(crate) fn is_topology_due(&self, id: NodeId) -> bool {
         let stages = self.stages.borrow();
         stages[id.index()] == Stage::Waits && !stages.contains(&Stage::OwesInit)
     }

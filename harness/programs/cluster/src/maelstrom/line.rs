@@ -51,7 +51,7 @@ pub(crate) struct Envelope<'a> {
 
 impl<'a> Envelope<'a> {
     /// Whether there is a key that the protocol does not have. Maelstrom numbers messages with `id`.
-    pub fn has_unknown_key(&self) -> bool {
+    pub(crate) fn has_unknown_key(&self) -> bool {
         self.others.keys().any(|key| key != "id")
     }
 

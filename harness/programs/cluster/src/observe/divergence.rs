@@ -34,7 +34,7 @@ impl Divergence {
     }
 
     /// The index of each key on which members disagree, and how long its answers have stayed the same.
-    pub fn ages_ns(&self) -> impl Iterator<Item = (usize, u64)> {
+    pub(crate) fn ages_ns(&self) -> impl Iterator<Item = (usize, u64)> {
         self.keys.iter().enumerate().filter_map(|(index, known)| {
             let mut values = known.by_member.iter().flatten();
             let first = values.next()?;

@@ -96,7 +96,7 @@ impl Readers {
     }
 
     /// Leaves out the keys that were planned for a longer run.
-    pub fn leave_out_unused(&mut self) {
+    pub(crate) fn leave_out_unused(&mut self) {
         self.parts = self.shared.recovery().used().unwrap_or(std::mem::take(&mut self.parts));
     }
 
@@ -114,7 +114,7 @@ impl Readers {
     }
 
     /// Whether there are readers whose reads change nothing.
-    pub fn can_look(&self) -> bool {
+    pub(crate) fn can_look(&self) -> bool {
         !self.drains && !self.all.is_empty()
     }
 
@@ -124,17 +124,17 @@ impl Readers {
     }
 
     /// Ends the programs of the clients, unless the readers need them. Returns whether there were any.
-    pub fn close_programs(&self) -> bool {
+    pub(crate) fn close_programs(&self) -> bool {
         !self.context.workload.has_replicas_in_clients && self.shared.close_programs()
     }
 
     /// The time for which they wait until replicas agree, if the system promises that.
-    pub fn convergence_ns(&self) -> Option<u64> {
+    pub(crate) fn convergence_ns(&self) -> Option<u64> {
         self.context.workload.converges_within_ns
     }
 
     /// Whether a change with an unknown outcome may have reached its first replica less than `bound_ns` ago.
-    pub fn may_be_replicating(&self, bound_ns: u64) -> bool {
+    pub(crate) fn may_be_replicating(&self, bound_ns: u64) -> bool {
         let recorder = self.shared.lock();
         let operations = recorder.history().operations.iter();
         let unknown =
@@ -144,7 +144,7 @@ impl Readers {
     }
 
     /// Marks the final reads of the keys on which members have disagreed for this long, without any change.
-    pub fn record_stuck(&self, least_ns: u64) {
+    pub(crate) fn record_stuck(&self, least_ns: u64) {
         for (part, _) in self.divergence.ages_ns().filter(|(_, age_ns)| *age_ns >= least_ns) {
             let reads_since = (self.parts.len() - part) as u64;
             for reader in &self.all {
@@ -164,7 +164,7 @@ impl Readers {
     }
 
     /// Whether a read of the last round has failed.
-    pub fn is_unserved(&self) -> bool {
+    pub(crate) fn is_unserved(&self) -> bool {
         self.all.iter().any(|reader| reader.is_unserved)
     }
 
@@ -178,7 +178,7 @@ impl Readers {
     }
 
     /// Records a round of reads that later ones replace as the final reads.
-    pub fn read_early(&mut self) {
+    pub(crate) fn read_early(&mut self) {
         // The next look fails in the same way.
         let _ = self.round(true);
         self.begin_anew();

@@ -51,7 +51,7 @@ pub(crate) struct ServerError {
 
 impl ServerError {
     /// The error of a request, if it is of these sorts. Exit codes are smaller than statuses, and SQLSTATEs longer.
-    pub fn take_from(error: &mut RequestError) -> Option<Self> {
+    pub(crate) fn take_from(error: &mut RequestError) -> Option<Self> {
         match error {
             RequestError::Code(code, why, _)
                 if code.len() == 3 && matches!(code.parse(), Ok(500..=599)) =>
@@ -96,7 +96,13 @@ impl ServerErrors {
     }
 
     /// Adds a failed command, with the end of its output.
-    pub fn count_command(&mut self, ns: u64, call: (usize, &str), text: &str, lines: Vec<SmolStr>) {
+    pub(crate) fn count_command(
+        &mut self,
+        ns: u64,
+        call: (usize, &str),
+        text: &str,
+        lines: Vec<SmolStr>,
+    ) {
         self.add_to_group(ns, call, (ErrorClass::Command, "a command failed"), text, lines);
     }
 

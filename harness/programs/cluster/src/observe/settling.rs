@@ -120,7 +120,7 @@ impl Wait {
     }
 
     /// After the final reads, records which of them come from replicas that are stuck.
-    pub fn record_stuck(&self, readers: &Readers) {
+    pub(crate) fn record_stuck(&self, readers: &Readers) {
         let Some(bound_ns) = readers.convergence_ns().filter(|_| readers.can_look()) else {
             return;
         };

@@ -59,7 +59,7 @@ impl Tally {
     }
 
     /// Whether a message was published that no client has received.
-    pub fn owes_messages(&self) -> bool {
+    pub(crate) fn owes_messages(&self) -> bool {
         !self.messages[0].is_subset(&self.messages[1])
     }
 

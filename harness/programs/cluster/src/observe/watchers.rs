@@ -93,7 +93,7 @@ impl Watchers {
         let _ = self.ending.set(Ending { wait_ns, severed_ns: severed_ns.clone() });
     }
 
-    pub fn have_finished(&self) -> bool {
+    pub(crate) fn have_finished(&self) -> bool {
         self.threads.iter().all(JoinHandle::is_finished)
     }
 

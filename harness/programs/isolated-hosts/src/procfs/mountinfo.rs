@@ -52,7 +52,7 @@ impl MountInfo {
     }
 
     /// Whether the mount has an option such as `nosuid`.
-    pub fn has_option(&self, name: &str) -> bool {
+    pub(crate) fn has_option(&self, name: &str) -> bool {
         self.mount_options.split(',').any(|option| option == name)
     }
 

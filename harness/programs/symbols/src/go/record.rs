@@ -58,7 +58,7 @@ impl<'a> Record<'a> {
 
     /// The first instruction with a frame. The check of the stack's size is before it, and runs again
     /// after the stack has grown. A function without a frame has no such check.
-    pub fn after_stack_check(&self) -> Option<u64> {
+    pub(crate) fn after_stack_check(&self) -> Option<u64> {
         let mut steps = self.steps(self.field(Field::FrameSizes)?);
         let (end, _) = steps.next()?;
         steps.next().map(|_| end).filter(|end| *end < self.end)

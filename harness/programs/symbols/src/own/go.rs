@@ -54,7 +54,7 @@ pub fn own_code(image: &Image, all: &[Function]) -> Option<OwnCode> {
 }
 
 /// Whether the package of a function has a host, as none of the standard library has.
-pub fn is_of_module(symbol: &[u8]) -> bool {
+pub(crate) fn is_of_module(symbol: &[u8]) -> bool {
     let end = symbol.iter().position(|byte| matches!(byte, b'/' | b'(' | b'[' | b':'));
     end.is_some_and(|end| symbol[end] == b'/' && symbol[..end].contains(&b'.'))
         && !symbol.starts_with(b"type.")

@@ -55,7 +55,7 @@ pub fn own_code(image: &Image, all: &[Function]) -> Option<OwnCode> {
 }
 
 /// Whether a function is of a crate outside of the standard library. `None` if it is not in Rust.
-pub fn is_of_dependency(symbol: &[u8]) -> Option<bool> {
+pub(crate) fn is_of_dependency(symbol: &[u8]) -> Option<bool> {
     let is_other = |name: &str| OF_RUST.split(' ').all(|it| it != name);
     is_in_rust(symbol).then(|| crates(symbol).into_iter().flatten().any(is_other))
 }

@@ -99,7 +99,7 @@ pub struct Caller<'a> {
 
 impl Caller<'_> {
     /// Tries the system call before which the thread has stopped.
-    pub fn try_call(&mut self) -> io::Result<()> {
+    pub(crate) fn try_call(&mut self) -> io::Result<()> {
         let (tid, registers) = (self.tid, self.thread().registers);
         let step = self.dispatch(registers);
         let step = step.unwrap_or_else(|error| Step::Return(-i64::from(error.raw_os_error())));
@@ -285,7 +285,7 @@ pub fn name_of(number: u64) -> String {
     known.map_or_else(|| format!("system call {number}"), |known| known.name().into())
 }
 
-pub fn with_arguments(mut registers: Registers, arguments: &[u64]) -> Registers {
+pub(crate) fn with_arguments(mut registers: Registers, arguments: &[u64]) -> Registers {
     let Registers { rdi, rsi, rdx, r10, r8, r9, .. } = &mut registers;
     for (register, argument) in [rdi, rsi, rdx, r10, r8, r9].into_iter().zip(arguments) {
         *register = *argument;

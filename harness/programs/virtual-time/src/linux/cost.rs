@@ -24,7 +24,7 @@ impl Cost {
     }
 
     /// Must be called when a thread of this process has stopped, or still runs at a tick.
-    pub fn after_wait(&mut self, pid: Tid, is_tick: bool) {
+    pub(crate) fn after_wait(&mut self, pid: Tid, is_tick: bool) {
         self.stops += 1;
         if is_tick || self.stops.is_multiple_of(STOPS_PER_READING) {
             let ns = self.by_process_ns.entry(pid).or_default();

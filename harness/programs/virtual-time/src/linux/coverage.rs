@@ -30,7 +30,7 @@ use file::{File, Site};
 use patch::replace;
 pub use role::Role;
 
-pub const INT3: u8 = 0xcc;
+pub(crate) const INT3: u8 = 0xcc;
 
 #[derive(Default)]
 pub struct Coverage {
@@ -90,7 +90,7 @@ impl Coverage {
     }
 
     /// Whether a process has a breakpoint at an address that goes at its first hit.
-    pub fn only_measures(&self, ids: [Tid; 2], address: u64) -> bool {
+    pub(crate) fn only_measures(&self, ids: [Tid; 2], address: u64) -> bool {
         self.site_at(ids, address).is_some_and(|(_, site)| !site.is_failpoint && !site.is_of_loader)
     }
 
@@ -148,7 +148,7 @@ impl Region {
 
 impl Machine {
     /// A process stands before the first instruction of a program.
-    pub fn watch_functions(&mut self, pid: Tid) {
+    pub(crate) fn watch_functions(&mut self, pid: Tid) {
         let (coverage, thread) = (&mut self.coverage, &self.threads[pid]);
         coverage.spaces.remove(&pid);
         let is_wanted = self.setup.measures_functions || !self.setup.failpoints.is_empty();
@@ -185,7 +185,7 @@ impl Machine {
     }
 
     /// A thread has got `SIGTRAP`. Returns whether it can continue as if it had not.
-    pub fn pass_breakpoint(&mut self, tid: Tid) -> io::Result<bool> {
+    pub(crate) fn pass_breakpoint(&mut self, tid: Tid) -> io::Result<bool> {
         let registers = tid.registers()?;
         let Some(site) = self.enter(tid, registers.rip.wrapping_sub(1))? else { return Ok(false) };
         if site.is_failpoint {
@@ -203,7 +203,7 @@ impl Machine {
     }
 
     /// A thread that is followed in single steps has got to an address.
-    pub fn note_step(&mut self, tid: Tid, address: u64) {
+    pub(crate) fn note_step(&mut self, tid: Tid, address: u64) {
         // If that fails, the breakpoint ends the steps.
         if !self.races.has_breakpoint(self.threads[tid].pid, address) {
             let _ = self.enter(tid, address);
@@ -211,7 +211,7 @@ impl Machine {
     }
 
     /// A process has hit a breakpoint of [`Races`]. Counts the function that begins there, if one does.
-    pub fn note_entry(&mut self, ids: [Tid; 2], address: u64) {
+    pub(crate) fn note_entry(&mut self, ids: [Tid; 2], address: u64) {
         let Some((file, site)) = self.coverage.site_at(ids, address) else { return };
         let file = &mut self.coverage.files[file];
         let (id, spent) = (Digest::of(&(&file.path, site.address)), file.spent.len());
@@ -242,7 +242,7 @@ impl Machine {
 
 /// For a trap, the kernel unblocks `SIGTRAP` and does not tell whether it was blocked. A thread that
 /// blocks the other signals of faulty instructions has blocked this one, too.
-pub fn block_trap_again(tid: Tid) -> io::Result<()> {
+pub(crate) fn block_trap_again(tid: Tid) -> io::Result<()> {
     let (blocked, others) = (tid.blocked_signals()?, bit(libc::SIGILL) | bit(libc::SIGFPE));
     if blocked & others == others {
         tid.block_signals(blocked | bit(libc::SIGTRAP))

@@ -56,7 +56,7 @@ impl Machine {
     /// Between two turns: attaches when the time has come, and stops for Ctrl-C in gdb.
     ///
     /// Errors: the member is down at that time.
-    pub fn attend_debugger(&mut self) -> io::Result<()> {
+    pub(crate) fn attend_debugger(&mut self) -> io::Result<()> {
         if let Some(wanted) =
             self.setup.debugged.as_ref().filter(|it| self.has_begun() && it.at_ns <= self.run_ns())
         {
@@ -126,7 +126,7 @@ impl Machine {
     }
 
     /// A thread is about to receive a signal. gdb stops for those of a crash.
-    pub fn show_signal(&mut self, tid: Tid, signal: i32) {
+    pub(crate) fn show_signal(&mut self, tid: Tid, signal: i32) {
         let signal = match signal {
             libc::SIGABRT => Signal::SIGABRT,
             libc::SIGBUS => Signal::SIGBUS,
@@ -143,7 +143,7 @@ impl Machine {
     }
 
     /// The run is over.
-    pub fn end_debugger(&mut self) {
+    pub(crate) fn end_debugger(&mut self) {
         self.with_debugger(|debugger, machine| debugger.stop(machine, Reason::Exited(0)));
     }
 

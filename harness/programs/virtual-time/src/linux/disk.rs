@@ -177,17 +177,17 @@ impl Disk {
         inner.unwrap_or(path).to_string_lossy().into()
     }
 
-    pub fn set_model(&mut self, model: DiskModel) {
+    pub(crate) fn set_model(&mut self, model: DiskModel) {
         self.mount.iter_mut().for_each(|mount| mount.model = model);
     }
 
     /// Files are treated in the order of their inodes, and a restore keeps that only among those with a name.
-    pub fn can_be_renumbered(&self) -> bool {
+    pub(crate) fn can_be_renumbered(&self) -> bool {
         self.state.journal.removed.is_empty()
     }
 
     /// The descriptors of mapped files, for snapshots.
-    pub fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
+    pub(crate) fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
         self.state.mapped.values_mut().map(Shadow::descriptor_mut)
     }
 
@@ -240,7 +240,7 @@ impl Disk {
     }
 
     /// Whether no call has made a change that is not durable.
-    pub fn is_clean(&self) -> bool {
+    pub(crate) fn is_clean(&self) -> bool {
         self.state.files.values().all(Contents::is_empty) && self.state.journal.is_empty()
     }
 
@@ -314,7 +314,7 @@ impl Disk {
     }
 
     /// To be called before the last name of a file goes, and [`Self::note_removal`] after that.
-    pub fn prepare_removal(&mut self, file: impl AsFd, stat: &Stat) -> Option<Remains> {
+    pub(crate) fn prepare_removal(&mut self, file: impl AsFd, stat: &Stat) -> Option<Remains> {
         self.observe(stat.st_ino, WHOLE);
         self.or_note_error(Remains::of(file, stat))
     }
@@ -361,7 +361,7 @@ impl Disk {
     }
 
     /// Does what Linux does by itself as time passes.
-    pub fn pass_time(&mut self, now: u64) {
+    pub(crate) fn pass_time(&mut self, now: u64) {
         if self.mount.is_none() || self.began_ns.is_none() {
             return;
         }

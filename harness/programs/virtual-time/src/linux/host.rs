@@ -69,7 +69,7 @@ impl Hosts {
         self.all.iter_mut().map(|host| &mut host.disk)
     }
 
-    pub fn has_disk(&self, device: u64) -> bool {
+    pub(crate) fn has_disk(&self, device: u64) -> bool {
         self.all.iter().any(|host| host.disk.is_on(device))
     }
 

@@ -25,9 +25,9 @@ use super::spin::Spin;
 use super::thread::{State, Thread};
 use super::watchdog::Watchdog;
 
-pub const CLOCK_FILE: &str = "/dev/shm/wrack/shared/clock";
+pub(crate) const CLOCK_FILE: &str = "/dev/shm/wrack/shared/clock";
 /// The virtual time that a program needs to read a clock.
-pub const READ_NS: u64 = 100;
+pub(crate) const READ_NS: u64 = 100;
 /// After so many reads without a system call, each takes longer. Computation takes no time, so a program that doubles its work
 /// until it measures more than a microsecond would never end. .NET does that when it starts.
 const SHORT_READS_MAX: i64 = 16;
@@ -41,7 +41,7 @@ pub const WRACK: &str = "/proc/self/exe";
 const SYSCALL: [u8; 2] = [0x0f, 0x05];
 
 impl Machine {
-    pub fn adopt_director(&mut self) -> io::Result<()> {
+    pub(crate) fn adopt_director(&mut self) -> io::Result<()> {
         let pid = self.threads.director;
         self.threads.add_process(pid, pid)?;
         self.prepare_program(pid)
@@ -155,7 +155,7 @@ impl Machine {
     }
 
     /// Waits for the ends of all threads that a signal is killing.
-    pub fn bury_killed(&mut self) -> io::Result<()> {
+    pub(crate) fn bury_killed(&mut self) -> io::Result<()> {
         // A signal kills all threads of a process, and the kernel reports the first thread last.
         let is_dying = |thread: &&Thread| thread.tid == thread.pid && thread.tid.event().is_err();
         // The end of one process can kill others.
@@ -217,7 +217,7 @@ impl Machine {
     }
 
     /// Adds the thread or process that a thread has created.
-    pub fn adopt_child(&mut self, tid: Tid, waits: bool) -> io::Result<()> {
+    pub(crate) fn adopt_child(&mut self, tid: Tid, waits: bool) -> io::Result<()> {
         let (child, registers) = (tid.event()?, tid.registers()?);
         while !self.threads.early.contains(&child) {
             if let Some((who, status)) = wrack_tracee::wait()? {
@@ -252,7 +252,7 @@ impl Machine {
     }
 
     /// Follows a process that has replaced its program.
-    pub fn adopt_program(&mut self, pid: Tid) -> io::Result<()> {
+    pub(crate) fn adopt_program(&mut self, pid: Tid) -> io::Result<()> {
         self.threads.give_back_memory(pid);
         self.futexes.wake_after_end(pid, &mut self.threads);
         self.races.forget(pid, self.threads[pid].host);

@@ -147,7 +147,7 @@ impl Machine {
     }
 
     /// Follows a restore in a copy of the supervisor: processes are new, and so are inodes.
-    pub fn follow_restore(&mut self, renumbered: &Renumbered) -> io::Result<()> {
+    pub(crate) fn follow_restore(&mut self, renumbered: &Renumbered) -> io::Result<()> {
         self.cost = Cost::of(self.threads.processes.keys().copied());
         self.file_status.renumber(renumbered);
         self.threads.renumber(renumbered);
@@ -183,7 +183,7 @@ impl Machine {
     }
 
     /// Whether the run is to be saved now, in the director's turn.
-    pub fn wants_snapshot(&mut self) -> bool {
+    pub(crate) fn wants_snapshot(&mut self) -> bool {
         let is_due = |ns: u64| (ns.saturating_sub(SAVES_WITHIN_NS)..ns).contains(&self.run_ns());
         self.stage == Stage::Continued
             && self.resume_config.saves_before_ns.is_some_and(is_due)
@@ -208,11 +208,11 @@ impl Machine {
     }
 
     /// Members are at the place or the function with this id for the first time.
-    pub fn note_first(&mut self, id: u32) {
+    pub(crate) fn note_first(&mut self, id: u32) {
         self.began_ns.inspect(|began_ns| self.record.note_first(self.now - began_ns, id));
     }
 
-    pub fn into_report(self) -> Report {
+    pub(crate) fn into_report(self) -> Report {
         let began_ns = self.began_ns.unwrap_or(self.now);
         Report {
             stacks: self.stacks(),
@@ -270,7 +270,7 @@ impl Machine {
     }
 
     /// After the run was given up: lets Wrack copy what programs have last written to their logs.
-    pub fn complete_logs(&mut self) -> io::Result<()> {
+    pub(crate) fn complete_logs(&mut self) -> io::Result<()> {
         let mut events = Vec::with_capacity(1_024);
         for _ in 0..LAST_TURNS {
             self.notice_descriptors(&mut events)?;

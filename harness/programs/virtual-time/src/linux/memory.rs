@@ -110,15 +110,15 @@ impl Pointer {
         self.tid.write(self.address, bytes).map_err(|_| Errno::FAULT)
     }
 
-    pub fn put_words(self, words: &[u64]) -> Result<()> {
+    pub(crate) fn put_words(self, words: &[u64]) -> Result<()> {
         self.put(&bytes_of(words))
     }
 
-    pub fn put_int(self, number: u32) -> Result<()> {
+    pub(crate) fn put_int(self, number: u32) -> Result<()> {
         self.put(&number.to_ne_bytes())
     }
 
-    pub fn put_span(self, ns: u64, unit_ns: u64) -> Result<()> {
+    pub(crate) fn put_span(self, ns: u64, unit_ns: u64) -> Result<()> {
         self.put_words(&[ns / SECOND, ns % SECOND / unit_ns])
     }
 }
@@ -131,7 +131,7 @@ pub fn word(bytes: &[u8]) -> u64 {
     u64::from_ne_bytes(word)
 }
 
-pub fn bytes_of(words: &[u64]) -> Vec<u8> {
+pub(crate) fn bytes_of(words: &[u64]) -> Vec<u8> {
     Vec::from_iter(words.iter().map(|word| word.to_ne_bytes())).into_flattened()
 }
 

@@ -48,7 +48,7 @@ use crate::{ResumeConfig, Segment};
 use ports::{Addresses, Ports};
 
 /// The folder with the paths of the Unix sockets.
-pub const SOCKETS: &str = "/dev/shm/wrack/sockets";
+pub(crate) const SOCKETS: &str = "/dev/shm/wrack/sockets";
 /// The time after which a rule answers with a reset.
 const REFUSAL_NS: u64 = 20 * MICROSECOND;
 /// The number of bytes of a segment that a trace shows.
@@ -286,7 +286,7 @@ impl Net {
     }
 
     /// All descriptors of the network, for snapshots.
-    pub fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
+    pub(crate) fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
         let proxies = self.sockets.iter_mut().filter_map(|socket| socket.proxy.as_mut());
         proxies.map(|proxy| proxy.descriptor_mut()).chain([&mut self.switchboard, &mut self.closes])
     }
@@ -311,7 +311,7 @@ impl Net {
         self.links.reseed(Noise::new(seed));
     }
 
-    pub fn into_segments(self) -> Vec<Segment> {
+    pub(crate) fn into_segments(self) -> Vec<Segment> {
         self.trace.map(|(_, segments)| segments).unwrap_or_default()
     }
 
@@ -328,7 +328,7 @@ impl Net {
     }
 
     /// The host that another one reaches at an address.
-    pub fn host_at(&self, from: usize, ip: IpAddr) -> Result<usize> {
+    pub(crate) fn host_at(&self, from: usize, ip: IpAddr) -> Result<usize> {
         let is_there = |station: &Station| station.address.is_some_and(|address| ip == address);
         match self.stations.iter().position(is_there) {
             _ if ip.is_loopback() || ip.is_unspecified() => Ok(from),
@@ -342,7 +342,7 @@ impl Net {
     }
 
     /// Whether an address is one of multicast or of broadcast. Hosts share the first half of theirs.
-    pub fn is_for_many(&self, ip: IpAddr) -> bool {
+    pub(crate) fn is_for_many(&self, ip: IpAddr) -> bool {
         let all =
             |station: &Station| station.address.map(|own| own | Ipv4Addr::new(0, 0, 255, 255));
         ip.is_multicast()

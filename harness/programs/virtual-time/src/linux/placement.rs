@@ -71,7 +71,7 @@ impl Machine {
 }
 
 /// The address for a call of `mmap`, unless the kernel is to choose it.
-pub fn address_of_new(tid: Tid, hint: u64, length: u64, flags: i32) -> Option<u64> {
+pub(crate) fn address_of_new(tid: Tid, hint: u64, length: u64, flags: i32) -> Option<u64> {
     if length < HUGE_PAGE || flags & PLACED_OTHERWISE != 0 {
         return None;
     }
@@ -102,7 +102,7 @@ fn address_of_grown(tid: Tid, old: Range<u64>, length: u64, flags: i32) -> Optio
 }
 
 /// The addresses that a new program must reserve, so that its libraries are at the same place with every kernel.
-pub fn padding_of_vdso(pid: Tid) -> Option<Range<u64>> {
+pub(crate) fn padding_of_vdso(pid: Tid) -> Option<Range<u64>> {
     let vdso = vdso(&Mapping::all_of(pid.0).ok()?)?;
     Some(vdso.end - VDSO_BYTES..vdso.start).filter(|padding| !padding.is_empty())
 }

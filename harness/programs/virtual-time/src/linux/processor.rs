@@ -45,7 +45,12 @@ pub struct Processor {
 impl Processor {
     /// Executes `cpuid`, `rdtsc` or `rdtscp` for a thread that has faulted; returns `false` if it
     /// is at another instruction.
-    pub fn emulate(&mut self, thread: &Thread, hosts: &Hosts, now: &mut u64) -> io::Result<bool> {
+    pub(crate) fn emulate(
+        &mut self,
+        thread: &Thread,
+        hosts: &Hosts,
+        now: &mut u64,
+    ) -> io::Result<bool> {
         let mut registers = thread.tid.registers()?;
         let length = match Pointer::new(thread.tid, registers.rip).bytes(3).as_deref() {
             Ok([0x0f, 0xa2, _]) => {

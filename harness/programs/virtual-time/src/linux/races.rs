@@ -123,7 +123,7 @@ impl Races {
         }
     }
 
-    pub fn has_breakpoint(&self, pid: Tid, address: u64) -> bool {
+    pub(crate) fn has_breakpoint(&self, pid: Tid, address: u64) -> bool {
         self.processes.get(&pid).is_some_and(|process| process.breakpoints.contains_key(&address))
     }
 }
@@ -136,7 +136,7 @@ impl Machine {
     }
 
     /// A thread is about to execute its program.
-    pub fn prepare_races(&mut self, tid: Tid) -> io::Result<()> {
+    pub(crate) fn prepare_races(&mut self, tid: Tid) -> io::Result<()> {
         let Thread { is_wrack, host, pid, lender, .. } = self.threads[tid];
         if is_wrack || self.resume_config.memory_stalls.per_million == 0 || lender.is_some() {
             return Ok(());
@@ -149,7 +149,7 @@ impl Machine {
     }
 
     /// A thread has got `SIGTRAP`. `None` if that has another reason, too.
-    pub fn reach_site(&mut self, tid: Tid, how: Resume) -> io::Result<Option<Reached>> {
+    pub(crate) fn reach_site(&mut self, tid: Tid, how: Resume) -> io::Result<Option<Reached>> {
         let reached = self.visit(tid, |visit| match how {
             Resume::OneInstruction => Ok(visit.reach_watch()?.filter(|it| *it == Reached::Stalls)),
             _ => match visit.reach_breakpoint()? {

@@ -33,7 +33,7 @@ pub struct Record {
 
 impl Record {
     /// Adds a name to the report unless it is there, and returns its position.
-    pub fn intern(&mut self, name: String) -> u16 {
+    pub(crate) fn intern(&mut self, name: String) -> u16 {
         let names = &mut self.report.names;
         let place = names.iter().position(|known| *known == name);
         place.unwrap_or_else(|| {
@@ -42,13 +42,13 @@ impl Record {
         }) as u16
     }
 
-    pub fn note_short_write(&mut self, write: ShortWrite) {
+    pub(crate) fn note_short_write(&mut self, write: ShortWrite) {
         if self.report.short_writes.len() < FAILED_CALLS_MAX {
             self.report.short_writes.push(write);
         }
     }
 
-    pub fn note_failed_sync(&mut self, sync: FailedSync) {
+    pub(crate) fn note_failed_sync(&mut self, sync: FailedSync) {
         if self.report.failed_syncs.len() < FAILED_CALLS_MAX {
             self.report.failed_syncs.push(sync);
         }
@@ -58,14 +58,14 @@ impl Record {
         &self.report.names
     }
 
-    pub fn program_of(&self, thread: &Thread) -> &str {
+    pub(crate) fn program_of(&self, thread: &Thread) -> &str {
         &self.report.names[usize::from(thread.program)]
     }
 
     /// Notes the call before which a program has stopped. `sent` is the digest of its host.
     ///
     /// Errors: programs have been busy for so long that the run would not end.
-    pub fn note_call(&mut self, thread: &Thread, now: u64, sent: u16) -> io::Result<Call> {
+    pub(crate) fn note_call(&mut self, thread: &Thread, now: u64, sent: u16) -> io::Result<Call> {
         let number = thread.registers.orig_rax;
         let name = self.call_names.get(&number).copied().unwrap_or_else(|| {
             let name = self.intern(name_of(number));
@@ -85,7 +85,7 @@ impl Record {
     }
 
     /// Errors: Wrack has made so many calls at this time that the run would not end.
-    pub fn note_call_of_wrack(&mut self, now: u64) -> io::Result<()> {
+    pub(crate) fn note_call_of_wrack(&mut self, now: u64) -> io::Result<()> {
         self.instant = (now, if self.instant.0 == now { self.instant.1 + 1 } else { 0 });
         if self.instant.1 > BUSY_CALLS {
             return Err(io::Error::other("Wrack itself does not wait, so no time passes"));
@@ -94,21 +94,21 @@ impl Record {
     }
 
     /// Errors: the path of a new program is one of the [`LINKS`].
-    pub fn note_executed(&mut self, path: &Path) -> io::Result<()> {
+    pub(crate) fn note_executed(&mut self, path: &Path) -> io::Result<()> {
         let Ok(name) = path.strip_prefix(LINKS) else { return Ok(()) };
         self.report.linked = Some(name.display().to_string());
         Err(io::Error::other(format!("{} must be started by its own path", name.display())))
     }
 
-    pub fn note_loop(&mut self, found: Loop) {
+    pub(crate) fn note_loop(&mut self, found: Loop) {
         self.report.found_loop = Some(found);
     }
 
-    pub fn note_first(&mut self, run_ns: u64, id: u32) {
+    pub(crate) fn note_first(&mut self, run_ns: u64, id: u32) {
         self.report.firsts.push((run_ns, id));
     }
 
-    pub fn note_stall(&mut self, stall: Stall) {
+    pub(crate) fn note_stall(&mut self, stall: Stall) {
         self.report.stalls.push(stall);
     }
 
@@ -116,21 +116,21 @@ impl Record {
         &mut self.report.stalls
     }
 
-    pub fn note_caveat(&mut self, note: Note) {
+    pub(crate) fn note_caveat(&mut self, note: Note) {
         if !self.report.caveats.contains(&note) {
             self.report.caveats.push(note);
         }
     }
 
-    pub fn note_sync(&mut self, now: u64, host: usize) {
+    pub(crate) fn note_sync(&mut self, now: u64, host: usize) {
         self.report.syncs.push((now, host as u16));
     }
 
-    pub fn note_temporary_sync(&mut self, run_ns: u64, node: u16, path: &Path) {
+    pub(crate) fn note_temporary_sync(&mut self, run_ns: u64, node: u16, path: &Path) {
         self.report.temporary_syncs.entry(node).or_insert((run_ns, path.display().to_string()));
     }
 
-    pub fn note_power_failure(&mut self, failure: PowerFailure) {
+    pub(crate) fn note_power_failure(&mut self, failure: PowerFailure) {
         self.report.power_failures.push(failure);
     }
 
@@ -138,25 +138,25 @@ impl Record {
         &mut self.report.power_failures
     }
 
-    pub fn note_invalid_certificate(&mut self, path: PathBuf, validity: Validity) {
+    pub(crate) fn note_invalid_certificate(&mut self, path: PathBuf, validity: Validity) {
         let (all, entry) = (&mut self.report.invalid_certificates, (path, validity));
         if !all.contains(&entry) {
             all.push(entry);
         }
     }
 
-    pub fn note_input(&mut self, input: Input) {
+    pub(crate) fn note_input(&mut self, input: Input) {
         if !self.report.inputs.contains(&input) {
             self.report.inputs.push(input);
         }
     }
 
     /// Notes something that a program does, and for which there is no model.
-    pub fn note_unmodelled(&mut self, sentence: String) {
+    pub(crate) fn note_unmodelled(&mut self, sentence: String) {
         self.unmodelled.insert(sentence);
     }
 
-    pub fn into_report(self) -> Report {
+    pub(crate) fn into_report(self) -> Report {
         Report { unmodelled: self.unmodelled.into_iter().collect(), ..self.report }
     }
 }

@@ -46,12 +46,12 @@ impl Scheduler {
     }
 
     /// Those up to this time of the run have been taken.
-    pub fn replace_branches(&mut self, branches: &[(u64, u64)], run_ns: u64) {
+    pub(crate) fn replace_branches(&mut self, branches: &[(u64, u64)], run_ns: u64) {
         self.branches = branches.iter().copied().filter(|(at_ns, _)| *at_ns > run_ns).collect();
     }
 
     /// Continues with the seed of a branch that is due at this time of the run, and returns it.
-    pub fn take_branch(&mut self, run_ns: u64) -> Option<u64> {
+    pub(crate) fn take_branch(&mut self, run_ns: u64) -> Option<u64> {
         let (at_ns, seed) = self.branches.pop_front_if(|(at_ns, _)| *at_ns <= run_ns)?;
         let seed = finish(seed ^ at_ns);
         self.chance = stream(seed);
@@ -91,7 +91,7 @@ impl Scheduler {
 }
 
 /// The number of system calls of a turn. Those of Wrack are not counted.
-pub fn turn_length(thread: &Thread, hosts: &mut Hosts) -> u64 {
+pub(crate) fn turn_length(thread: &Thread, hosts: &mut Hosts) -> u64 {
     if thread.is_wrack { TURN_MAX } else { 1 + hosts[thread.host].chance.below(TURN_MAX) }
 }
 

@@ -190,7 +190,7 @@ impl Snapshot {
     }
 
     /// Errors: the run has changed something that the next restore would not take back.
-    pub fn verify_reusable(&self, machine: &Machine) -> io::Result<()> {
+    pub(crate) fn verify_reusable(&self, machine: &Machine) -> io::Result<()> {
         let changed = &machine.file_status.changed;
         if changed.iter().any(|(device, _)| machine.devices.contains(device)) {
             return refuse(
@@ -202,7 +202,7 @@ impl Snapshot {
 }
 
 /// Errors: a thread is in a state that no snapshot has.
-pub fn verify_rest(machine: &Machine) -> io::Result<()> {
+pub(crate) fn verify_rest(machine: &Machine) -> io::Result<()> {
     // Later moments can be passed over, but a thread that polls or spins may never wait.
     let is_start = matches!(machine.stage, Stage::Started(_));
     let can_be_saved = |thread: &Thread| match thread.state {

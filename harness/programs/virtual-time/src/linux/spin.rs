@@ -63,12 +63,12 @@ pub struct Spin {
 }
 
 impl Spin {
-    pub fn note_wait(&mut self) {
+    pub(crate) fn note_wait(&mut self) {
         self.busy_calls = 0;
     }
 
     /// Whether the thread was preempted since its last system call.
-    pub fn is_preempted(&self) -> bool {
+    pub(crate) fn is_preempted(&self) -> bool {
         self.rested_ns > 0
     }
 }

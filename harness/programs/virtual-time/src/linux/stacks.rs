@@ -104,7 +104,7 @@ impl Unwinder {
 
 impl Machine {
     /// Notes the executable of a process that has just started `path`, unless that is a script.
-    pub fn note_started(&mut self, pid: Tid, path: &Path) -> Option<()> {
+    pub(crate) fn note_started(&mut self, pid: Tid, path: &Path) -> Option<()> {
         let executable = format!("/proc/{}/exe", pid.0);
         let file_name = fs::read_link(&executable).ok()?.file_name()?.to_str()?.into();
         let id = |path: &Path| fs::metadata(path).ok().map(|file| (file.dev(), file.ino()));
@@ -115,7 +115,7 @@ impl Machine {
     }
 
     /// The file whose code a thread has at an address.
-    pub fn file_at(&mut self, tid: Tid, address: u64) -> Option<Loaded> {
+    pub(crate) fn file_at(&mut self, tid: Tid, address: u64) -> Option<Loaded> {
         let pid = self.threads[tid].pid;
         let space = &mut self.threads.processes.get_mut(&pid)?.space;
         match space.code_at(address, tid, &mut self.unwinder.modules)? {
@@ -125,14 +125,14 @@ impl Machine {
     }
 
     /// The structures of the JVM that a thread has loaded from this file.
-    pub fn read_jvm(&mut self, tid: Tid, file: Loaded) -> Option<Jvm> {
+    pub(crate) fn read_jvm(&mut self, tid: Tid, file: Loaded) -> Option<Jvm> {
         let Unwinder { modules, reader, .. } = &mut self.unwinder;
         reader.turn_to(tid);
         Jvm::read(&modules[file.module].image, file.bias, reader)
     }
 
     /// The frames of machine code of a stopped thread, each as the position of a module and an address in it.
-    pub fn code_on_stack(&mut self, tid: Tid) -> Vec<(usize, u64)> {
+    pub(crate) fn code_on_stack(&mut self, tid: Tid) -> Vec<(usize, u64)> {
         let code = |site| match site {
             Site::Code { module, address } => Some((module, address)),
             Site::Script(_) => None,
@@ -166,14 +166,14 @@ impl Machine {
     }
 
     /// The scheduler holds a thread back.
-    pub fn note_stalled(&mut self, tid: Tid) {
+    pub(crate) fn note_stalled(&mut self, tid: Tid) {
         let is_member = self.net.is_member(self.threads[tid].host);
         let trace = if is_member { self.trace(tid) } else { Trace::default() };
         self.unwinder.stalls.push(trace);
     }
 
     /// The stall in memory with this position begins, or goes on, where its thread now stands.
-    pub fn note_stalled_at_site(&mut self, tid: Tid, position: usize) {
+    pub(crate) fn note_stalled_at_site(&mut self, tid: Tid, position: usize) {
         let trace = Trace { is_at_site: true, ..self.trace(tid) };
         match self.unwinder.stalls.get_mut(position) {
             Some(earlier) => *earlier = trace,

@@ -30,7 +30,7 @@ impl Strace {
     }
 
     /// The log of each member. Its times are those of the run, and negative before that began.
-    pub fn into_texts(self, began_ns: u64) -> Vec<(NodeId, String)> {
+    pub(crate) fn into_texts(self, began_ns: u64) -> Vec<(NodeId, String)> {
         let line = |(ns, text): (u64, String)| {
             let (sign, ns) = (if ns < began_ns { "-" } else { "" }, ns.abs_diff(began_ns));
             format!("{sign}{}.{:06} {text}\n", ns / SECOND, ns % SECOND / MICROSECOND)
@@ -42,7 +42,11 @@ impl Strace {
 
 impl Machine {
     /// Adds a line about a thread if it is followed, and returns the number of the line.
-    pub fn strace_event(&mut self, tid: Tid, text: impl FnOnce() -> String) -> Option<usize> {
+    pub(crate) fn strace_event(
+        &mut self,
+        tid: Tid,
+        text: impl FnOnce() -> String,
+    ) -> Option<usize> {
         let thread = &mut self.threads[tid];
         let lines = self.strace.logs.get_mut(&thread.host).filter(|_| !thread.is_wrack)?;
         let line = format!("[{} {}] {}", thread.own_id(), self.record.program_of(thread), text());
@@ -51,7 +55,7 @@ impl Machine {
     }
 
     /// Completes the line of a thread's call, if it has one.
-    pub fn strace_result(&mut self, tid: Tid, result: i64) {
+    pub(crate) fn strace_result(&mut self, tid: Tid, result: i64) {
         let thread = &mut self.threads[tid];
         let Some(line) = thread.wait.strace_line.take() else { return };
         let result = match syscalls::Errno::from_ret(result as usize) {

@@ -160,27 +160,27 @@ impl Thread {
     }
 
     /// The host whose clocks it reads. Wrack itself has the true time.
-    pub fn clock_host(&self) -> usize {
+    pub(crate) fn clock_host(&self) -> usize {
         if self.is_wrack { OUTSIDE } else { self.host }
     }
 
     /// Notes that it has stopped before a system call.
-    pub fn enter_call(&mut self) {
+    pub(crate) fn enter_call(&mut self) {
         self.registers = self.latest_stop;
         (self.state, self.wait) = (State::Calling, Wait::default());
     }
 
     /// Whether it can be resumed at this true time.
-    pub fn can_continue(&self, now: u64) -> bool {
+    pub(crate) fn can_continue(&self, now: u64) -> bool {
         self.state == State::Ready && !self.is_stopped && self.stall_end_ns <= now
     }
 
     /// Whether it has stopped in a loop of its own code, and not at a system call.
-    pub fn is_spinning(&self) -> bool {
+    pub(crate) fn is_spinning(&self) -> bool {
         self.state == State::Ready && self.spin.is_preempted()
     }
 
-    pub fn has_called_exit(&self) -> bool {
+    pub(crate) fn has_called_exit(&self) -> bool {
         self.registers.orig_rax == Sysno::exit as u64
     }
 
@@ -252,7 +252,7 @@ impl Threads {
         self.by_id[place] = Some(Box::new(thread));
     }
 
-    pub fn add_process(&mut self, pid: Tid, parent: Tid) -> io::Result<()> {
+    pub(crate) fn add_process(&mut self, pid: Tid, parent: Tid) -> io::Result<()> {
         let handle = handle_of(pid)?;
         let inherited = self.processes.get(&parent).map(|parent| parent.signal_files.clone());
         let signal_files = inherited.unwrap_or_default();
@@ -265,7 +265,7 @@ impl Threads {
     }
 
     /// All descriptors except the handles of processes, for snapshots.
-    pub fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
+    pub(crate) fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
         let watched = self.by_id.iter_mut().flatten().flat_map(|thread| &mut thread.wait.watched);
         let perf_maps =
             self.processes.values_mut().filter_map(|it| it.space.perf_map.descriptor_mut());
@@ -280,7 +280,7 @@ impl Threads {
     }
 
     /// After a restore, other processes have the ids.
-    pub fn renew_handles(&mut self) -> io::Result<()> {
+    pub(crate) fn renew_handles(&mut self) -> io::Result<()> {
         self.processes
             .iter_mut()
             .try_for_each(|(pid, it)| handle_of(*pid).map(|new| it.handle = new))
@@ -294,7 +294,7 @@ impl Threads {
     }
 
     /// Lets the thread continue whose memory this one has borrowed.
-    pub fn give_back_memory(&mut self, tid: Tid) {
+    pub(crate) fn give_back_memory(&mut self, tid: Tid) {
         let lender = self[tid].lender.take();
         if let Some(lender) = lender.filter(|lender| self[*lender].state == State::Lending) {
             self[lender].state = State::Ready;
@@ -312,7 +312,7 @@ impl Threads {
     }
 
     /// The thread that has this id in the namespace of another one. It can have ended.
-    pub fn known_to(&mut self, viewer: Tid, id: i32) -> Option<Tid> {
+    pub(crate) fn known_to(&mut self, viewer: Tid, id: i32) -> Option<Tid> {
         let namespace = self[viewer].namespace;
         let all = self.by_id.iter_mut().rev().flatten();
         let mut neighbours = all.filter(|thread| thread.namespace == namespace);
@@ -355,7 +355,7 @@ impl Threads {
         self.wake(tid);
     }
 
-    pub fn alert_all(&mut self, is_wanted: impl Fn(&Thread) -> bool) {
+    pub(crate) fn alert_all(&mut self, is_wanted: impl Fn(&Thread) -> bool) {
         self.matching(is_wanted).into_iter().for_each(|tid| self.alert(tid));
     }
 }

@@ -110,7 +110,7 @@ impl Machine {
     }
 
     /// The current call is about to take effect at this place. Call this once for each call.
-    pub fn try_trap_at_place(&mut self, tid: Tid, place: u32) -> bool {
+    pub(crate) fn try_trap_at_place(&mut self, tid: Tid, place: u32) -> bool {
         let is_new = self.traps.passed.insert(place);
         !self.traps.set.is_empty()
             && (self.reach(tid, &format!("{PLACE}{place:08x}"))
@@ -118,13 +118,13 @@ impl Machine {
     }
 
     /// The current call of a thread reaches a failpoint. It gets past that at its next try.
-    pub fn try_trap(&mut self, tid: Tid, failpoint: &str) -> bool {
+    pub(crate) fn try_trap(&mut self, tid: Tid, failpoint: &str) -> bool {
         !std::mem::replace(&mut self.threads[tid].wait.has_passed, true)
             && self.reach(tid, failpoint)
     }
 
     /// The current call is about to send to this address.
-    pub fn try_trap_before_send(&mut self, tid: Tid, to: IpAddr) -> bool {
+    pub(crate) fn try_trap_before_send(&mut self, tid: Tid, to: IpAddr) -> bool {
         let from = self.threads[tid].host;
         let to = if self.traps.set.is_empty() { None } else { self.net.host_at(from, to).ok() };
         let Some(to) = to.filter(|to| *to != from) else { return false };
@@ -134,7 +134,7 @@ impl Machine {
     }
 
     /// The thread is at its next call, so the kernel has done what the last one sent.
-    pub fn try_trap_after_call(&mut self, tid: Tid) -> bool {
+    pub(crate) fn try_trap_after_call(&mut self, tid: Tid) -> bool {
         let to = self.threads[tid].has_sent_to.take();
         to.is_some_and(|to| self.reach(tid, &format!("{SENT}{}", self.net.kind_of(to))))
     }

@@ -10,7 +10,7 @@ use super::calls::name_of;
 use super::machine::Machine;
 
 /// A run is given up if a thread computes for this many seconds, and cannot be preempted.
-pub const SPINS_AFTER: u64 = 10;
+pub(crate) const SPINS_AFTER: u64 = 10;
 /// A run is given up if a thread waits in the kernel for this many seconds.
 const STUCK_AFTER: u64 = 20;
 const TICKS_PER_SECOND: u64 = SECOND / TICK.as_nanos() as u64;
@@ -32,11 +32,11 @@ pub struct Watchdog {
 
 impl Watchdog {
     /// One that interrupts the thread after this processor time, and then each time that it has doubled.
-    pub fn interrupting_after(ns: u64) -> Self {
+    pub(crate) fn interrupting_after(ns: u64) -> Self {
         Self { interrupts_at_ns: Some(ns), ..Self::default() }
     }
 
-    pub fn computed_ns(&self) -> u64 {
+    pub(crate) fn computed_ns(&self) -> u64 {
         self.computed_ns
     }
 

@@ -70,7 +70,7 @@ impl RollingRestart {
     }
 
     /// Starts the node that is down, if there is one.
-    pub fn start_node(&mut self, context: &mut FaultContext<'_>) {
+    pub(crate) fn start_node(&mut self, context: &mut FaultContext<'_>) {
         if let Some(node) = self.down.take() {
             context.world.release(context.handle, node);
         }

@@ -87,7 +87,7 @@ impl Sides {
     }
 
     /// Takes all clients off the sides, for a partition that stops only messages between servers.
-    pub fn without_clients(mut self, context: &FaultContext<'_>) -> Self {
+    pub(crate) fn without_clients(mut self, context: &FaultContext<'_>) -> Self {
         for side in &mut self.sides {
             side.retain(|node| context.is_server(*node));
             side.sort_unstable();
@@ -96,7 +96,7 @@ impl Sides {
     }
 
     /// The links on which messages are stopped.
-    pub fn cut_links(&self, members: &[NodeId], direction: Direction) -> Links {
+    pub(crate) fn cut_links(&self, members: &[NodeId], direction: Direction) -> Links {
         if !self.ring.is_empty() {
             let place = |node| self.ring.iter().position(|other| *other == node);
             return Links::among(members, place, |from, to| !self.receives_in_ring(*to, *from));
@@ -120,7 +120,7 @@ impl Sides {
     }
 
     /// The sides with the names of their members.
-    pub fn by_names(&self, context: &FaultContext<'_>) -> PartitionSides {
+    pub(crate) fn by_names(&self, context: &FaultContext<'_>) -> PartitionSides {
         let named = |nodes: &[NodeId]| context.member_set(nodes);
         if !self.ring.is_empty() {
             return PartitionSides::Ring(named(&self.ring));

@@ -107,7 +107,7 @@ impl Occurrence {
         true
     }
 
-    pub fn wants_turn_after(&mut self, record: &FactRecord) -> bool {
+    pub(crate) fn wants_turn_after(&mut self, record: &FactRecord) -> bool {
         self.state == State::Active && self.behaviour.wants_turn_after(record)
     }
 
@@ -145,7 +145,7 @@ impl Occurrence {
     }
 
     /// Whether it keeps each of its nodes down or paused, so that they can return one by one.
-    pub fn holds_nodes(&self) -> bool {
+    pub(crate) fn holds_nodes(&self) -> bool {
         FaultProfile::of_kind(self.kind()).stop_time() == Some(StopTime::AtInjection)
     }
 
@@ -225,13 +225,13 @@ impl Occurrence {
     }
 
     /// Time of the next periodic action, if the fault has any.
-    pub fn next_turn_ns(&self, now: u64) -> Option<u64> {
+    pub(crate) fn next_turn_ns(&self, now: u64) -> Option<u64> {
         let period_ns = self.behaviour.period_ns().filter(|period| *period > 0)?;
         Some(now.saturating_add(period_ns))
     }
 
     /// Begins or continues to end the fault. Returns the time of the next step, or `None` if it can be healed now.
-    pub fn wind_down(&mut self, terms: &Terms, world: &mut dyn World) -> Option<u64> {
+    pub(crate) fn wind_down(&mut self, terms: &Terms, world: &mut dyn World) -> Option<u64> {
         if self.state != State::Active || world.now_ns() >= terms.load_end_ns {
             return None;
         }
@@ -267,7 +267,7 @@ impl Occurrence {
     }
 
     /// Gives up because no node took the required role in time.
-    pub fn time_out(&mut self, within_ns: u64) {
+    pub(crate) fn time_out(&mut self, within_ns: u64) {
         self.state = State::Over;
         if let FaultDetail::NotInjected(Obstacle::NoTarget { waited_ns, .. }) = &mut self.detail {
             *waited_ns = Some(within_ns);

@@ -32,7 +32,7 @@ impl Trigger {
     }
 
     /// Counts a fact, and returns whether it triggers the fault.
-    pub fn is_triggered_by(&mut self, record: &FactRecord, world: &dyn World) -> bool {
+    pub(crate) fn is_triggered_by(&mut self, record: &FactRecord, world: &dyn World) -> bool {
         if record.fact.is_named(&self.fact) && self.is_by(NodeId(record.node), world) {
             self.missing -= 1;
         }

@@ -44,7 +44,7 @@ impl Pool {
     }
 
     /// Notes that a server has served the attempt with this number.
-    pub fn note_served(&mut self, server: usize, is_read: bool, attempt: u64) {
+    pub(crate) fn note_served(&mut self, server: usize, is_read: bool, attempt: u64) {
         if let Some(served) = self.served.get_mut(server) {
             let latest = &mut served[usize::from(is_read)];
             *latest = attempt.max(*latest);

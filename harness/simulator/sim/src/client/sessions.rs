@@ -107,16 +107,16 @@ impl Sessions {
         Self { all, idle, busy, count_max, client, clients, processes }
     }
 
-    pub fn may_overlap(&self) -> bool {
+    pub(crate) fn may_overlap(&self) -> bool {
         self.count_max > 1
     }
 
-    pub fn are_idle(&self) -> bool {
+    pub(crate) fn are_idle(&self) -> bool {
         self.busy.is_empty()
     }
 
     /// Whether another operation can begin.
-    pub fn have_room(&self) -> bool {
+    pub(crate) fn have_room(&self) -> bool {
         self.busy.len() < self.count_max
     }
 
@@ -140,7 +140,7 @@ impl Sessions {
     }
 
     /// The first idle session of a lane, or a new one. So a client that keeps up has a single, long session in each lane.
-    pub fn take_idle(&mut self, wanted: Lane) -> usize {
+    pub(crate) fn take_idle(&mut self, wanted: Lane) -> usize {
         let lane = self.idle.iter().position(|(lane, _)| *lane == wanted).unwrap_or_else(|| {
             self.idle.push((wanted, BinaryHeap::new()));
             self.idle.len() - 1

@@ -76,7 +76,7 @@ impl Surge {
     }
 
     /// The state after an operator has changed the request rate. Both rates have the same unit.
-    pub fn with_rate(&self, now_ns: u64, rate: u64, planned_rate: u64) -> Self {
+    pub(crate) fn with_rate(&self, now_ns: u64, rate: u64, planned_rate: u64) -> Self {
         let load_ns = self.load_at(now_ns);
         Self {
             rate: rate.max(1),
@@ -111,12 +111,12 @@ impl Surge {
     }
 
     /// The pause of a client between operations that is `thinks_ns` without a surge.
-    pub fn think_time_ns(&self, thinks_ns: u64) -> u64 {
+    pub(crate) fn think_time_ns(&self, thinks_ns: u64) -> u64 {
         self.duration_ns(thinks_ns)
     }
 
     /// Whether this operation moves to the hot key.
-    pub fn is_hot(&self, seed: u64, client: u64, number: u32) -> bool {
+    pub(crate) fn is_hot(&self, seed: u64, client: u64, number: u32) -> bool {
         self.hot_per_million > 0 && {
             let operation = u64::from(number) << 16 | HOT;
             let mut stream = Stream::new(seed, Purpose::Operation, client, operation);

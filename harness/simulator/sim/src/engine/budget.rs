@@ -47,7 +47,7 @@ impl Budget {
 
     /// Called when time advances.
     #[inline(always)]
-    pub fn begin_instant(&mut self) {
+    pub(crate) fn begin_instant(&mut self) {
         self.instant_ends = self.events + EVENTS_PER_INSTANT_MAX;
         self.look_at = self.instant_ends.min(self.milestone);
     }
@@ -64,13 +64,13 @@ impl State {
     /// Whether too many messages were in flight at once. `flights` grows only when all its places are
     /// occupied, so its length is the peak number.
     #[inline(always)]
-    pub fn has_too_many_messages(&self) -> bool {
+    pub(crate) fn has_too_many_messages(&self) -> bool {
         self.flights.len() > MESSAGES_IN_FLIGHT_MAX
     }
 
     /// Returns an error if the run has reached a limit.
     #[cold]
-    pub fn check_budget(&mut self) -> Result<(), LimitError> {
+    pub(crate) fn check_budget(&mut self) -> Result<(), LimitError> {
         let ns = self.now;
         if self.has_too_many_messages() {
             return Err(LimitError::Messages { ns });
@@ -113,7 +113,7 @@ impl State {
 
 impl AnyDriver<'_> {
     /// Records a message storm as a fact, if one has stopped the run.
-    pub fn note_storm(&mut self) {
+    pub(crate) fn note_storm(&mut self) {
         if !self.state.is_storm() {
             return;
         }

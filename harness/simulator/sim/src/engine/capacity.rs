@@ -106,7 +106,7 @@ impl AnyDriver<'_> {
 
     /// Ends a job whose service time is over, and delivers its message if no other job of it is left.
     #[inline(never)]
-    pub fn finish_job(&mut self, node: NodeId, job: u32) {
+    pub(crate) fn finish_job(&mut self, node: NodeId, job: u32) {
         let now_ns = self.state.now;
         if let Some(pause) = &mut self.state.member(node).pause {
             pause.held.push_back(Held::JobDone(job));
@@ -170,7 +170,7 @@ impl AnyDriver<'_> {
     }
 
     /// Discards the queue and the jobs of a node that has crashed, and returns the number of lost messages.
-    pub fn discard_jobs(&mut self, node: NodeId) -> usize {
+    pub(crate) fn discard_jobs(&mut self, node: NodeId) -> usize {
         let now_ns = self.state.now;
         let Some(workers) = &mut self.state.member(node).workers else { return 0 };
         workers.jobs.clear();
@@ -232,7 +232,7 @@ impl State {
     }
 
     /// The name of a node that is behind with its queue.
-    pub fn overloaded_node(&self) -> Option<&SmolStr> {
+    pub(crate) fn overloaded_node(&self) -> Option<&SmolStr> {
         let is_behind = |member: &Member| {
             member.workers.as_ref().is_some_and(|workers| workers.is_behind(self.now))
         };
@@ -252,7 +252,7 @@ impl State {
     }
 
     /// Ends the measurement, and returns how busy each node with a capacity was.
-    pub fn take_usage(&mut self) -> Vec<NodeUsage> {
+    pub(crate) fn take_usage(&mut self) -> Vec<NodeUsage> {
         let mut usage = Vec::new();
         for (member, node) in self.members.iter_mut().zip(0..) {
             usage.extend(member.workers.take().map(|workers| workers.meter.finish(node, self.now)));

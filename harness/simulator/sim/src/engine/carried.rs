@@ -218,11 +218,6 @@ impl<N: Node, C: Controller, O: Observer> Carried<N, C, O> {
         carried
     }
 
-    /// Reserves memory for this many operations.
-    pub fn expect_operations(&mut self, operations: usize) {
-        self.engine.expect_operations(operations);
-    }
-
     /// Sets the maximum number of events, counted from now on.
     pub fn allow_events(&mut self, events_max: u64) {
         self.engine.allow_events(events_max);

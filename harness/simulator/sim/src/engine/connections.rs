@@ -13,7 +13,7 @@ use crate::wire::{REFUSED, RESET, Reply, Response};
 impl AnyDriver<'_> {
     /// Drops a client's request, and answers it on behalf of its receiver. Returns `false`, and does nothing, for any other
     /// message.
-    pub fn answer_request(&mut self, place: Place, reply: Reply) -> bool {
+    pub(crate) fn answer_request(&mut self, place: Place, reply: Reply) -> bool {
         let Flight { from, to, .. } = self.state.flights[place as usize];
         if from.index() < self.state.network.first_caller {
             return false;
@@ -37,7 +37,7 @@ impl AnyDriver<'_> {
         self.nodes.effects().messages.reachability().set_closed_ports(&self.state.closed_ports);
     }
 
-    pub fn open_port(&mut self, fault: FaultHandle, server: NodeId) {
+    pub(crate) fn open_port(&mut self, fault: FaultHandle, server: NodeId) {
         self.state.closed_ports.retain(|closed| *closed != (fault, server));
         self.nodes.effects().messages.reachability().set_closed_ports(&self.state.closed_ports);
     }
@@ -52,7 +52,7 @@ impl AnyDriver<'_> {
 
     /// Refuses an arriving request if the port of its receiver is closed. Returns whether it did.
     #[cold]
-    pub fn refuse_at_closed_port(&mut self, place: Place) -> bool {
+    pub(crate) fn refuse_at_closed_port(&mut self, place: Place) -> bool {
         let Flight { to: server, number, .. } = self.state.flights[place as usize];
         let Some(fault) = self.port_closed_by(server) else { return false };
         let is_refused = self.answer_request(place, Reply::Fail(REFUSED.into()));
@@ -64,7 +64,7 @@ impl AnyDriver<'_> {
 
     /// Handles a message that arrives at a cut. Returns `true` if it passes, because it reports that cut to a client.
     #[cold]
-    pub fn arrive_at_cut(&mut self, place: Place) -> bool {
+    pub(crate) fn arrive_at_cut(&mut self, place: Place) -> bool {
         let Flight { from, to, .. } = self.state.flights[place as usize];
         let class = self.nodes.effects().messages.class(place);
         if self.state.network.is_refused(from, to, class) {
@@ -84,7 +84,7 @@ impl AnyDriver<'_> {
     }
 
     /// Makes a cut refuse connections, and resets the connections that cross it.
-    pub fn refuse_at_cut(&mut self, id: RuleId) {
+    pub(crate) fn refuse_at_cut(&mut self, id: RuleId) {
         let Some(rule) = self.state.network.make_refusing(id) else { return };
         for server in (0..self.state.servers as u16).map(NodeId) {
             let cuts_requests =
@@ -96,7 +96,7 @@ impl AnyDriver<'_> {
     }
 
     /// Resets the connections of a server that has just crashed, unless its host went down with it.
-    pub fn reset_after_crash(&mut self, server: NodeId) {
+    pub(crate) fn reset_after_crash(&mut self, server: NodeId) {
         if self.port_closed_by(server).is_some() {
             self.reset_connections(server, |_| true);
         }

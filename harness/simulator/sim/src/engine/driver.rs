@@ -34,7 +34,7 @@ pub(super) type AnyDriver<'n> = Driver<dyn Nodes + 'n>;
 
 impl AnyDriver<'_> {
     /// Boots all members, in order of their index.
-    pub fn boot_all(&mut self, observer: &mut dyn Observer) {
+    pub(crate) fn boot_all(&mut self, observer: &mut dyn Observer) {
         self.guarded(&mut |driver| {
             for next in 0..driver.state.members.len() {
                 // After a panic in a node, this closure runs again.
@@ -49,7 +49,7 @@ impl AnyDriver<'_> {
     }
 
     /// Asks the controller which facts it wants to receive.
-    pub fn watch_for(&mut self, controller: &dyn Controller) {
+    pub(crate) fn watch_for(&mut self, controller: &dyn Controller) {
         self.state.watched = controller.watched();
         if self.state.watched == Watched::Nothing {
             self.state.fresh_facts.clear();
@@ -203,7 +203,7 @@ impl AnyDriver<'_> {
     }
 
     #[inline(always)]
-    pub fn come_due(&mut self, due: Due, item: Timed) {
+    pub(crate) fn come_due(&mut self, due: Due, item: Timed) {
         match item {
             Timed::Timer(node, entry) => self.timer(node, entry, due),
             Timed::Synced(node, boots) => {
@@ -273,7 +273,7 @@ impl AnyDriver<'_> {
     }
 
     #[inline(always)]
-    pub fn tell_synced(
+    pub(crate) fn tell_synced(
         &mut self,
         (node, cause): (NodeId, Cause),
         tag: u64,

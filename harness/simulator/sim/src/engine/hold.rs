@@ -17,7 +17,7 @@ pub(super) struct Hold {
 
 impl Hold {
     /// The fault for which effects of the hold are counted, if they are.
-    pub fn counts_for(&self) -> Option<FaultHandle> {
+    pub(crate) fn counts_for(&self) -> Option<FaultHandle> {
         self.until_ns.is_none().then_some(self.fault)
     }
 }
@@ -46,21 +46,21 @@ impl State {
     /// Ends the fault's hold on a node. If no other hold remains, the node returns at the same
     /// instant, but in a separate event: a panic of the design must not unwind through the
     /// controller that ends the fault.
-    pub fn let_go(&mut self, id: NodeId, fault: FaultHandle) {
+    pub(crate) fn let_go(&mut self, id: NodeId, fault: FaultHandle) {
         if self.drop_holds(id, |hold| hold.fault == fault) {
             self.plan_return(id, self.now);
         }
     }
 
     /// Schedules a check at the given time whether the node can return.
-    pub fn plan_return(&mut self, id: NodeId, at_ns: u64) {
+    pub(crate) fn plan_return(&mut self, id: NodeId, at_ns: u64) {
         let due = Due::new(at_ns, 0, self.next_sequence());
         let life = self.members[id.index()].life;
         self.timed.push(due, Timed::Return(id, life));
     }
 
     /// Removes the holds that have ended, and returns whether there were any.
-    pub fn drop_holds(&mut self, id: NodeId, over: impl Fn(&Hold) -> bool) -> bool {
+    pub(crate) fn drop_holds(&mut self, id: NodeId, over: impl Fn(&Hold) -> bool) -> bool {
         let member = &mut self.members[id.index()];
         let before = member.down.len();
         member.down.retain(|hold| !over(hold));

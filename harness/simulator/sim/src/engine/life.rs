@@ -18,7 +18,7 @@ use crate::record::traced;
 use crate::world::{FailpointAction, TailChance};
 
 impl AnyDriver<'_> {
-    pub fn boot_node(&mut self, id: NodeId) {
+    pub(crate) fn boot_node(&mut self, id: NodeId) {
         let state = &mut self.state;
         let member = &mut state.members[id.index()];
         assert!(!member.is_up, "only a node that is down boots");
@@ -46,7 +46,7 @@ impl AnyDriver<'_> {
 
     /// Sends a control to a node. A paused node gets it when it resumes. A node that is down gets
     /// it at boot, if the control is still active.
-    pub fn tell_control(&mut self, id: NodeId, control: Control) {
+    pub(crate) fn tell_control(&mut self, id: NodeId, control: Control) {
         let state = &mut self.state;
         let member = &mut state.members[id.index()];
         if let Some(pause) = &mut member.pause {
@@ -65,7 +65,7 @@ impl AnyDriver<'_> {
     }
 
     /// Crashes a node, and returns how many unsynced records and waiting messages it lost.
-    pub fn crash_node(&mut self, id: NodeId, tail: CrashTail) -> usize {
+    pub(crate) fn crash_node(&mut self, id: NodeId, tail: CrashTail) -> usize {
         let state = &mut self.state;
         let member = &mut state.members[id.index()];
         if !std::mem::take(&mut member.is_up) {
@@ -105,7 +105,7 @@ impl AnyDriver<'_> {
         lost + dropped
     }
 
-    pub fn pause_node(&mut self, id: NodeId, hold: Hold, deferred: Option<Rest>) {
+    pub(crate) fn pause_node(&mut self, id: NodeId, hold: Hold, deferred: Option<Rest>) {
         let state = &mut self.state;
         let member = &mut state.members[id.index()];
         member.life += 1;
@@ -122,7 +122,7 @@ impl AnyDriver<'_> {
 
     /// Resumes a paused node. It first executes the effects that a failpoint deferred, then the
     /// events that became due during the pause, in order.
-    pub fn resume_node(&mut self, id: NodeId) {
+    pub(crate) fn resume_node(&mut self, id: NodeId) {
         let state = &mut self.state;
         let member = &mut state.members[id.index()];
         let Some(mut pause) = member.pause.take() else {
@@ -186,7 +186,7 @@ impl AnyDriver<'_> {
     }
 
     /// Boots or resumes the node, unless another fault still holds it.
-    pub fn come_back(&mut self, id: NodeId) {
+    pub(crate) fn come_back(&mut self, id: NodeId) {
         let now = self.state.now;
         self.state.drop_holds(id, |hold| hold.until_ns.is_some_and(|until| until <= now));
         let member = self.state.member(id);

@@ -16,7 +16,12 @@ pub(super) type SessionOrder = FxHashMap<(u32, NodeId), u64>;
 impl State {
     /// Returns the arrival time of a message, moved behind the previous request of its session if necessary.
     #[inline]
-    pub fn in_session_order(&mut self, at: u64, place: Place, effects: &mut AnyEffects) -> u64 {
+    pub(crate) fn in_session_order(
+        &mut self,
+        at: u64,
+        place: Place,
+        effects: &mut AnyEffects,
+    ) -> u64 {
         let Some(order) = &mut self.session_order else { return at };
         let Some(request) = effects.messages.request(place) else { return at };
         let Some(session) = self.record.session_of(request.tag.operation()) else { return at };

@@ -240,7 +240,7 @@ impl State {
 
     /// The cause that applies at a member. A started client only works on operations.
     #[inline(always)]
-    pub fn cause_at(&self, id: NodeId, cause: Cause) -> Cause {
+    pub(crate) fn cause_at(&self, id: NodeId, cause: Cause) -> Cause {
         if id.index() < self.servers { cause } else { Cause::OPERATION }
     }
 
@@ -263,7 +263,7 @@ impl State {
     }
 
     /// Names of the nodes for which events are due at the current instant.
-    pub fn spinning(&mut self) -> String {
+    pub(crate) fn spinning(&mut self) -> String {
         let mut nodes = BTreeSet::new();
         for _ in 0..1_000 {
             if self.timed.next_due().ns > self.now {
@@ -288,12 +288,12 @@ impl State {
     }
 
     #[inline]
-    pub fn queue_message(&mut self, at: u64, tie: u32, place: Place) {
+    pub(crate) fn queue_message(&mut self, at: u64, tie: u32, place: Place) {
         let due = Due::new(at, tie, self.next_sequence());
         self.messages.push(due, place);
     }
 
-    pub fn drop_message(&mut self, place: Place, effects: &mut AnyEffects) {
+    pub(crate) fn drop_message(&mut self, place: Place, effects: &mut AnyEffects) {
         let Flight { from, to, number, .. } = self.flights[place as usize];
         let event = traced(TraceKind::Drop, self.now, (from, to), number);
         if self.record.digest(&event) {
@@ -304,7 +304,7 @@ impl State {
 
     /// Records the next fact of a callback.
     #[inline(never)]
-    pub fn note_next(&mut self, effects: &mut AnyEffects) {
+    pub(crate) fn note_next(&mut self, effects: &mut AnyEffects) {
         let record = effects.facts.note(self.now);
         let node = NodeId(record.node);
         if let Fact::Role { role, epoch } = &record.fact {
@@ -322,7 +322,7 @@ impl State {
         self.unseen_facts += 1;
     }
 
-    pub fn draw_tail(&self, id: NodeId, chance: TailChance) -> CrashTail {
+    pub(crate) fn draw_tail(&self, id: NodeId, chance: TailChance) -> CrashTail {
         let member = &self.members[id.index()];
         let name = (u64::from(id.0), u64::from(member.boots));
         let mut stream = crate::chance::Stream::new(self.seed, Purpose::Crash, name.0, name.1);
@@ -330,7 +330,7 @@ impl State {
     }
 
     /// Recomputes when timers are due, after the rate of the node's clock changed.
-    pub fn remap_timers(&mut self, id: NodeId) {
+    pub(crate) fn remap_timers(&mut self, id: NodeId) {
         let Self { members, sequence, noise, now, .. } = self;
         let Member { timers, clock, .. } = &mut members[id.index()];
         let moved = timers.remap(|wanted| {
@@ -343,7 +343,7 @@ impl State {
         }
     }
 
-    pub fn next_sequence(&mut self) -> u32 {
+    pub(crate) fn next_sequence(&mut self) -> u32 {
         self.sequence = self.sequence.wrapping_add(1);
         self.sequence
     }

@@ -116,7 +116,7 @@ impl AnyDriver<'_> {
     }
 
     /// Sender, receiver and kind of messages in flight.
-    pub fn messages_in_flight(
+    pub(crate) fn messages_in_flight(
         &mut self,
         wanted: fn(&Flight) -> bool,
     ) -> impl Iterator<Item = (NodeId, NodeId, &'static str)> {

@@ -35,7 +35,7 @@ impl Keys {
     }
 
     /// Sends this share of the operations to the first key, and spreads the rest evenly over the others.
-    pub fn set_hot_share(&mut self, per_million: u32) {
+    pub(crate) fn set_hot_share(&mut self, per_million: u32) {
         let others = self.names.len() as u64 - 1;
         let hot_weight = u64::from(per_million) * others.max(1);
         let other_weight = 1_000_000 - u64::from(per_million);

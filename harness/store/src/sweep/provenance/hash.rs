@@ -23,7 +23,7 @@ fn shortened(hash: blake3::Hash) -> String {
 
 /// Hashes the contents of a file. For a folder, it hashes the names of the source files, so that a new migration or
 /// plugin is noticed. Returns `None` for anything else, and for what cannot be read.
-pub fn of_path(path: &Path) -> Option<String> {
+pub(crate) fn of_path(path: &Path) -> Option<String> {
     if path.is_dir() {
         let names = fs::read_dir(path).ok()?.flatten().map(|entry| entry.file_name());
         let names = BTreeSet::from_iter(names.filter(|name| sources::is_source(name.as_ref())));
@@ -39,7 +39,7 @@ pub fn of_path(path: &Path) -> Option<String> {
 
 /// Identifies the running executable. Hashing all of it would take longer than a short sweep, so a header with a
 /// build ID stands for the rest.
-pub fn of_executable() -> String {
+pub(crate) fn of_executable() -> String {
     // This link still leads to the running program after a build has replaced the file.
     let mut path = PathBuf::from("/proc/self/exe");
     if !path.exists() {
@@ -61,7 +61,7 @@ fn of_header(path: &Path) -> Option<String> {
 }
 
 /// Reads a scenario, system, compose or environment file. Built-in scenarios and pipes have no file to read again.
-pub fn read_definition(path: &Path) -> Option<String> {
+pub(crate) fn read_definition(path: &Path) -> Option<String> {
     let is_descriptor = path.starts_with("/dev/stdin") || path.starts_with("/dev/fd");
     if is_descriptor || !path.is_file() {
         return None;
@@ -71,7 +71,7 @@ pub fn read_definition(path: &Path) -> Option<String> {
 
 /// Hashes such a file without its secrets, so that the hash cannot be used to guess a password. The hash of a scenario also covers
 /// the values that it reads from configuration files, and nothing else of those files.
-pub fn of_definition(path: &Path) -> Option<String> {
+pub(crate) fn of_definition(path: &Path) -> Option<String> {
     let text = read_definition(path)?;
     let complete = wrack_scenario::bring_in_files("", &text, |file, _| {
         let imported = Some(path.with_file_name("").join(file)).filter(|path| path.is_file());
@@ -82,7 +82,7 @@ pub fn of_definition(path: &Path) -> Option<String> {
     )))
 }
 
-pub fn of_definitions(paths: impl IntoIterator<Item = PathBuf>) -> Hashes {
+pub(crate) fn of_definitions(paths: impl IntoIterator<Item = PathBuf>) -> Hashes {
     let entry = |path: PathBuf| {
         Some((from_working_folder(&path).display().to_string(), of_definition(&path)?))
     };

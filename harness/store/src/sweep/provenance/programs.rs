@@ -122,12 +122,12 @@ impl Programs {
     }
 
     /// Whether `--system` named it. Otherwise a scenario contains it.
-    pub fn has_own_file(&self) -> bool {
+    pub(crate) fn has_own_file(&self) -> bool {
         !self.source.is_empty()
     }
 
     /// The settings and images that differ.
-    pub fn compare_setup(&self, other: &Self) -> Vec<Difference> {
+    pub(crate) fn compare_setup(&self, other: &Self) -> Vec<Difference> {
         let images = self.images.symmetric_difference(&other.images);
         let mut differences =
             Vec::from_iter(images.map(|(service, _)| Difference::Image(service.clone())));
@@ -140,7 +140,7 @@ impl Programs {
     }
 
     /// Compares the recorded hashes with the system's files in this folder.
-    pub fn outdated_files(&self, here: &Path) -> Vec<Outdated> {
+    pub(crate) fn outdated_files(&self, here: &Path) -> Vec<Outdated> {
         let mut outdated = Vec::new();
         for (name, stored) in &self.files {
             let hash = hash_of(name, here);

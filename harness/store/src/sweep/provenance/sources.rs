@@ -42,14 +42,14 @@ fn is_code(path: &Path) -> bool {
 }
 
 /// The programs and scripts that the commands of members name. `here` is the absolute folder of the system.
-pub fn entry_points(system: &System, here: &Path) -> BTreeSet<PathBuf> {
+pub(crate) fn entry_points(system: &System, here: &Path) -> BTreeSet<PathBuf> {
     let mut paths = named_paths(system, here);
     paths.retain(|path| is_code(path));
     paths
 }
 
 /// Everything else that an unsupervised program is likely to load, and the name of its interpreter.
-pub fn likely_imports(system: &System, here: &Path) -> BTreeSet<PathBuf> {
+pub(crate) fn likely_imports(system: &System, here: &Path) -> BTreeSet<PathBuf> {
     let mut named = named_paths(system, here);
     for script in entry_points(system, here) {
         named.extend(paths_around_script(&script));
@@ -109,7 +109,7 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The source files below a folder, the nearest first. Hidden folders are skipped.
-pub fn sources_below(root: PathBuf) -> Vec<PathBuf> {
+pub(crate) fn sources_below(root: PathBuf) -> Vec<PathBuf> {
     let mut sources = Vec::new();
     let mut folders = VecDeque::from([root]);
     let mut entries = 0;

@@ -26,7 +26,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::times;
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "AUD",
         name: "complete audit trail",

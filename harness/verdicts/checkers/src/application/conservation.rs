@@ -35,7 +35,7 @@ use expected::Expected;
 pub(crate) mod books;
 mod expected;
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "CONS",
         name: "conservation of totals",

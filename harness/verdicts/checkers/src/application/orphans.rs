@@ -25,7 +25,7 @@ use crate::explanation::Wording;
 use crate::support::tally::KeepFirst;
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "ORPH",
         name: "no orphaned resources",

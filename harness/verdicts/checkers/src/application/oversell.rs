@@ -30,7 +30,7 @@ use crate::support::effects::by_operation;
 use crate::support::tally::KeepFirst;
 use crate::{Evidence, Guarantee, Judge, doubted};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "OVER",
         name: "no oversell",

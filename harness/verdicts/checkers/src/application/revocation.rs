@@ -25,7 +25,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::done_at;
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "AUTHZ",
         name: "no access after revocation",

@@ -32,7 +32,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::{done_at, node};
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "ATOM",
         name: "atomic commitment",

@@ -29,7 +29,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::{self};
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "BLOCK",
         name: "bounded in-doubt time",

@@ -33,7 +33,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::list;
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "SAGA",
         name: "all steps or none",

@@ -50,7 +50,7 @@ use crate::{Evidence, Guarantee, Judge, doubted};
 use graph::{Graph, Unit};
 pub(crate) use patterns::{Pattern, contradiction};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "CAUS",
         name: "causal consistency",

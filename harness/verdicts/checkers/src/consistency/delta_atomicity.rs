@@ -18,7 +18,7 @@ use wrack_history::duration;
 use crate::consistency::staleness::{REMOVES, StalenessSeries, judge_by};
 use crate::{Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "DELTA",
         name: "Δ-atomicity",

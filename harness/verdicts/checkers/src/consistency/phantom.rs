@@ -26,7 +26,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::{done_at, reading, within};
 use crate::{Evidence, Guarantee, Judge, doubted};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "PHANTOM",
         name: "no reads of unwritten values",

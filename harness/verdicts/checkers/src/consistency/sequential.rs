@@ -39,7 +39,7 @@ use crate::support::unique::Unique;
 use crate::support::words::{count, list, sentence};
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "SEQ",
         name: "sequential consistency",

@@ -45,7 +45,7 @@ mod series;
 mod unordered;
 mod zones;
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "STALE",
         name: "bounded staleness in time",

@@ -17,7 +17,7 @@ use wrack_history::{History, Judgement, Operation, Setting, Settings};
 use crate::consistency::{linearizability, staleness};
 use crate::{Evidence, Guarantee, Judge, StalenessSeries};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "TIER",
         name: "consistency of each tier",

@@ -23,7 +23,7 @@ use crate::support::versions::{Version, Versioned, versions};
 use crate::support::words::{count, done_at, list, noun, sentence};
 use crate::{Evidence, Guarantee, Judge, doubted};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "KST",
         name: "bounded staleness in versions",

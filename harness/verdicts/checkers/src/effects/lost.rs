@@ -59,7 +59,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::{brief_list, count, done_at, keyed, short};
 use crate::{Evidence, Guarantee, Judge, LOST_WRITES, UNVERIFIED_WRITES};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "LOST",
         name: "no lost writes",

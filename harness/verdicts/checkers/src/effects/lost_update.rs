@@ -36,7 +36,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::{count, done_at, noun, reading, short, told};
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "LUPD",
         name: "no lost updates",
@@ -212,7 +212,7 @@ impl<'a> Sum<'a> {
     }
 
     /// An acknowledged add is missing.
-    pub fn too_small(&self) -> Option<Anomaly> {
+    pub(crate) fn too_small(&self) -> Option<Anomaly> {
         (self.value? < self.least)
             .then(|| self.anomaly("Counter too low", &format!("at least {}", self.least)))
     }
@@ -224,7 +224,7 @@ impl<'a> Sum<'a> {
     }
 
     /// The fewest acknowledged adds whose loss explains a sum that is too small.
-    pub fn missing_adds(&self, operations: &[&Operation]) -> usize {
+    pub(crate) fn missing_adds(&self, operations: &[&Operation]) -> usize {
         let certain = operations.iter().filter(|add| add.is_ok() && add.precedes(self.read));
         let mut deltas: Vec<i64> = certain.filter_map(|add| delta(add)).collect();
         deltas.sort_unstable();

@@ -27,7 +27,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::done_at;
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "MISS",
         name: "no missing effects",

@@ -22,7 +22,7 @@ use crate::support::words::node;
 use crate::{ANOMALIES_MAX, EXCESSES, Guarantee, Invariant, Judge};
 use across_nodes::AcrossNodes;
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "ASSERT",
         name: "the design's own assertions",

@@ -25,7 +25,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::{count, node};
 use crate::{EXIT, Evidence, Guarantee, Judge, doubted};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: EXIT,
         name: "members stay up",

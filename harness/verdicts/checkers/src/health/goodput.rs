@@ -25,7 +25,7 @@ use crate::explanation::Wording;
 use crate::support::words::count;
 use crate::{Evidence, Guarantee, Judge, doubted};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "RETRY",
         name: "goodput after an outage",

@@ -60,7 +60,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::count;
 use crate::{Evidence, Guarantee, Judge, doubted};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "LIVE",
         name: "progress after heal",

@@ -32,7 +32,7 @@ fn cut_off(operations: &[Operation], at_ns: u64) -> Vec<Operation> {
 /// The operation whose completion first makes the history a violation, if that is after `at_ns`.
 ///
 /// Also `None` if `violates` cannot decide a part. Bounds: the number of decisions is logarithmic in the distance to that operation.
-pub fn later_proof(
+pub(crate) fn later_proof(
     operations: &[Operation],
     at_ns: u64,
     violates: impl Fn(&[Operation]) -> Option<bool>,

@@ -161,7 +161,7 @@ pub fn related(
 
 /// Builds the graph and drops the relations, which the graph replaces. Only the owners of the nodes
 /// are kept.
-pub fn graph_alone(mut relations: Relations) -> (Relations, Graph) {
+pub(crate) fn graph_alone(mut relations: Relations) -> (Relations, Graph) {
     let graph = relations.graph();
     relations.arcs = Vec::new();
     (relations, graph)

@@ -24,7 +24,7 @@ impl Breaks {
     }
 
     /// The weakest violated level.
-    pub fn weakest(self) -> Level {
+    pub(crate) fn weakest(self) -> Level {
         match self {
             Self::Everything => Level::ReadUncommitted,
             Self::Committed => Level::ReadCommitted,

@@ -99,7 +99,7 @@ impl Graph {
 
     /// A topological order. If the graph has cycles, it omits their nodes and all nodes that are
     /// reachable from them.
-    pub fn topological(&self) -> Vec<u32> {
+    pub(crate) fn topological(&self) -> Vec<u32> {
         let mut counts = self.counts();
         let nodes = 0..self.nodes() as u32;
         let mut order: Vec<u32> = nodes.filter(|node| counts[*node as usize] == 0).collect();
@@ -190,7 +190,7 @@ impl Graph {
 
     /// A shortest cycle of a strongly connected component. In a large component, only cycles
     /// through its first [`SOURCES_MAX`] nodes are considered.
-    pub fn shortest_cycle(&self, component: &[u32]) -> Vec<Arc> {
+    pub(crate) fn shortest_cycle(&self, component: &[u32]) -> Vec<Arc> {
         let mut best: Option<Vec<Arc>> = None;
         let within = |_: u32, edge: Edge| component.binary_search(&{ edge.to }).is_ok();
         for node in component.iter().take(SOURCES_MAX) {

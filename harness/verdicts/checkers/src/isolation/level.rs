@@ -67,7 +67,7 @@ impl Level {
     }
 
     /// Whether the level respects real time.
-    pub fn has_real_time(self) -> bool {
+    pub(crate) fn has_real_time(self) -> bool {
         matches!(self, Self::StrongSnapshotIsolation | Self::StrictSerializable)
     }
 }

@@ -35,7 +35,7 @@ pub struct ByTime {
 }
 
 /// Decides a level that does not require real time. `None` if the runs become too long.
-pub fn nearly_by_time(history: &Transactions<'_>, level: Level) -> Option<Decision> {
+pub(crate) fn nearly_by_time(history: &Transactions<'_>, level: Level) -> Option<Decision> {
     let ByTime { order, runs } = history.by_time.get_or_init(|| by_time(history)).as_ref()?;
     let nearly = Nearly { history, readers: Readers::of(history), order, places: places(order) };
     let mut runs = runs.clone();

@@ -98,12 +98,12 @@ impl<'a> Part<'a> {
     }
 
     /// The number of a transaction in the whole history.
-    pub fn in_whole(&self, transaction: u32) -> u32 {
+    pub(crate) fn in_whole(&self, transaction: u32) -> u32 {
         self.transactions[transaction as usize]
     }
 
     /// A violation of the part with the numbers of the whole history.
-    pub fn broken_in_whole(&self, broken: Broken) -> Broken {
+    pub(crate) fn broken_in_whole(&self, broken: Broken) -> Broken {
         let transaction = |number: u32| self.in_whole(number);
         let key = |number: u32| self.keys[number as usize];
         let steps = |steps: Vec<Step>| {

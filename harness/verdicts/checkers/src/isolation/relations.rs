@@ -90,7 +90,7 @@ impl View {
 
     /// The edge to a transaction `to` that overwrites `from` in each order that explains the
     /// history.
-    pub fn forces(self, from: u32, to: u32) -> Arc {
+    pub(crate) fn forces(self, from: u32, to: u32) -> Arc {
         self.follows(from, to, Kind::Forced)
     }
 }
@@ -258,7 +258,7 @@ impl Relations {
     }
 
     /// Converts a path of a graph with one node per transaction to steps.
-    pub fn steps_of_path(&self, path: &[Arc]) -> Vec<Step> {
+    pub(crate) fn steps_of_path(&self, path: &[Arc]) -> Vec<Step> {
         let step = |arc: &Arc| Step {
             from: arc.from,
             to: arc.to,
@@ -328,12 +328,12 @@ impl Readers {
     }
 
     /// The readers of this version.
-    pub fn of_version(&self, version: u32) -> &[u32] {
+    pub(crate) fn of_version(&self, version: u32) -> &[u32] {
         self.rows.row(version)
     }
 
     /// The readers of a key's initial value.
-    pub fn of_initial(&self, key: u32) -> &[u32] {
+    pub(crate) fn of_initial(&self, key: u32) -> &[u32] {
         self.rows.row(self.versions + key)
     }
 }

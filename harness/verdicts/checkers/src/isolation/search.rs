@@ -47,7 +47,7 @@ const EDGES_MAX: usize = 500_000_000;
 const EDGES_PER_PAIR: usize = 3;
 
 /// Largest number of proposals for a whole history.
-pub const PROPOSALS_MAX: usize = 20_000;
+pub(crate) const PROPOSALS_MAX: usize = 20_000;
 
 /// Searches for an order of these pairs, with at most `proposals_max` proposals of the solver. With
 /// [`Wanted::NoSingle`], the relations contain only reads and overwrites, and `forced` contains the
@@ -209,7 +209,7 @@ fn clause(arcs: &[Arc], reasons: &Reasons) -> Vec<Lit> {
 }
 
 /// A path in an acyclic graph, if there is one. `ranks` is a topological order.
-pub fn path_back(graph: &Graph, ranks: &[u32], from: u32, to: u32) -> Option<Vec<Arc>> {
+pub(crate) fn path_back(graph: &Graph, ranks: &[u32], from: u32, to: u32) -> Option<Vec<Arc>> {
     let limit = ranks[to as usize];
     if ranks[from as usize] >= limit {
         return None;

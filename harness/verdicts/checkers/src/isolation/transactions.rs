@@ -152,7 +152,7 @@ impl<'a> Transactions<'a> {
     }
 
     /// Whether one version of a key is known to be older than another one.
-    pub fn is_older(&self, one: u32, other: u32) -> bool {
+    pub(crate) fn is_older(&self, one: u32, other: u32) -> bool {
         if one == NONE || other == NONE {
             return one == NONE && other != NONE;
         }
@@ -161,7 +161,7 @@ impl<'a> Transactions<'a> {
     }
 
     /// The first transaction that overwrote a version.
-    pub fn overwriter(&self, key: u32, version: u32) -> Overwriter {
+    pub(crate) fn overwriter(&self, key: u32, version: u32) -> Overwriter {
         let place = match version {
             NONE => 0,
             version => match self.versions[version as usize].place {
@@ -183,7 +183,7 @@ impl<'a> Transactions<'a> {
 
     /// Whether a transaction read a version whose order is open. Other versions can have any order if
     /// transactions take effect at a single moment.
-    pub fn reads_choice(&self) -> bool {
+    pub(crate) fn reads_choice(&self) -> bool {
         let is_open = |read: &Access| {
             let order = self.versions.get(read.version as usize).map(|version| version.place);
             order == Some(NONE) && self.loose[read.key as usize].len() > 1

@@ -57,7 +57,7 @@ pub fn whole(operation: &Operation, moments: Option<Moments>) -> String {
 const MICROS_MAX: usize = 12;
 
 /// Sets the key of each step.
-pub fn with_keys(history: &Transactions<'_>, steps: &mut [Step]) {
+pub(crate) fn with_keys(history: &Transactions<'_>, steps: &mut [Step]) {
     for step in steps.iter_mut().filter(|step| step.key.is_none()) {
         step.key = match step.kind {
             Kind::WriteRead => read_from(history, step).map(|(key, _)| key),

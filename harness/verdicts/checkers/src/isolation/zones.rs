@@ -52,7 +52,7 @@ impl Zones {
 
     /// Adds the known orders to the relations. Each version gets edges only to the next ones,
     /// because the others follow.
-    pub fn add_orders(
+    pub(crate) fn add_orders(
         &self,
         history: &Transactions<'_>,
         relations: &mut Relations,

@@ -27,7 +27,7 @@ use crate::support::tally::{KeepFirst, Sizes, Tally};
 use crate::support::words::{noun, told};
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "SUM",
         name: "counter bounds",

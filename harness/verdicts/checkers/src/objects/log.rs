@@ -56,7 +56,7 @@ use crate::{Evidence, Guarantee, Judge};
 use polls::{Entry, Followed, Handed, entries};
 use terms::Terms;
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "LOG",
         name: "append-only log",

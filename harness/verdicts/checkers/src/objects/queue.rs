@@ -31,7 +31,7 @@ use crate::{Evidence, Guarantee, Judge, doubted};
 use messages::{Conventions, Queue};
 use violations::Finding;
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "QUEUE",
         name: "deliveries of a queue",

@@ -36,7 +36,7 @@ use crate::support::tally::{KeepFirst, Sizes, Tally, some_ids};
 use crate::support::words::{done_at, of, short, within};
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "SETFULL",
         name: "no lost set elements",

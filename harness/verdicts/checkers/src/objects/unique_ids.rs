@@ -19,7 +19,7 @@ use crate::support::tally::{KeepFirst, Tally, some_ids};
 use crate::support::words::{done_at, list, of, short, times};
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "UNIQ",
         name: "unique identifiers",

@@ -27,7 +27,7 @@ use crate::support::tally::KeepFirst;
 use crate::support::words::count;
 use crate::{Evidence, Guarantee, Judge, WATCH};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: WATCH,
         name: "watches deliver the changes",

@@ -46,7 +46,7 @@ const STUCK_NS: u64 = 30 * duration::SECOND;
 /// The number of final reads of a key that are compared with all the others.
 const COMPARED_MAX: usize = 8;
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "CONV",
         name: "convergence",

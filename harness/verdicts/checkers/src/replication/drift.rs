@@ -32,7 +32,7 @@ use crate::support::tally::Sizes;
 use crate::support::words::{node, short};
 use crate::{Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "DRIFT",
         name: "derived state matches its source",

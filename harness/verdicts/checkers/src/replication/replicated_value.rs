@@ -42,7 +42,7 @@ use crate::support::tally::{KeepFirst, Sizes};
 use crate::support::words::{done_at, keyed, list};
 use crate::{Evidence, Guarantee, Judge, doubted};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "CRDT",
         name: "correct values and merges",

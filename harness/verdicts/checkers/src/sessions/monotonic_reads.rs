@@ -17,7 +17,7 @@ use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::support::words::short;
 use crate::{Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "MR",
         name: "monotonic reads",

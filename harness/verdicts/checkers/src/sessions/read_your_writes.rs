@@ -16,7 +16,7 @@ use crate::phrase::call;
 use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::{Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "RYW",
         name: "read your writes",

@@ -21,7 +21,7 @@ use crate::sessions::{self, Knowledge, Knows, OwedBy, Rule};
 use crate::support::words::reading;
 use crate::{Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "WFR",
         name: "writes follow reads",

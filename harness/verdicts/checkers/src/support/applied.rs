@@ -44,7 +44,7 @@ impl AppliedOrder {
     }
 
     /// The first write that was acknowledged before a read began, and applied after the value that the read returned.
-    pub fn missed_write<'a>(
+    pub(crate) fn missed_write<'a>(
         &self,
         operations: &[&'a Operation],
         read: &Operation,
@@ -59,7 +59,7 @@ impl AppliedOrder {
     /// An acknowledged increment that is missing from `sum`, which `read` found and which is too low.
     ///
     /// A sum does not show its parts. So this needs a single candidate, or effects that contain the sum after each increment.
-    pub fn missed_increment<'a>(
+    pub(crate) fn missed_increment<'a>(
         &self,
         operations: &[&'a Operation],
         read: &Operation,

@@ -107,11 +107,11 @@ pub(crate) struct Change<'a> {
 }
 
 impl Change<'_> {
-    pub fn is_acknowledged(&self) -> bool {
+    pub(crate) fn is_acknowledged(&self) -> bool {
         self.operation.is_ok() && !self.is_copy
     }
 
-    pub fn acknowledged_ns(&self) -> Option<u64> {
+    pub(crate) fn acknowledged_ns(&self) -> Option<u64> {
         self.is_acknowledged().then_some(self.operation.complete.ns)
     }
 

@@ -115,7 +115,7 @@ impl<'a> Sizes<'a> {
     }
 
     /// Records a size that belongs to no particular client.
-    pub fn record_alone(&mut self, size: u64) {
+    pub(crate) fn record_alone(&mut self, size: u64) {
         self.all.record(size);
     }
 

@@ -41,7 +41,7 @@ impl<'a> Unique<'a> {
     }
 
     /// The same, with each delete as a write. A read of nothing that a delete can explain has no certain source, and is omitted.
-    pub fn with_deletes(evidence: &Evidence<'a>) -> Result<Self, String> {
+    pub(crate) fn with_deletes(evidence: &Evidence<'a>) -> Result<Self, String> {
         Self::new(evidence, evidence.model == "cas-register")
     }
 

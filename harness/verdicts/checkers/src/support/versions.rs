@@ -94,12 +94,12 @@ impl<'a> Versioned<'a> {
     }
 
     /// Whether every acknowledged change has a version.
-    pub fn has_all_changes(&self) -> bool {
+    pub(crate) fn has_all_changes(&self) -> bool {
         self.operations.iter().all(|one| !is_acknowledged_change(one) || self.made(one).is_some())
     }
 
     /// The version that an ok read returned.
-    pub fn read_version(&self, operation: &Operation) -> Option<Version> {
+    pub(crate) fn read_version(&self, operation: &Operation) -> Option<Version> {
         is_ok_read(operation).then(|| self.of_value.get(&operation.result).copied())?
     }
 

@@ -42,7 +42,7 @@ impl Oracle<'_> {
         Some(self.reports().filter(is_one).count() as u64).filter(|count| *count > 0 || is_declared)
     }
 
-    pub fn audit_completeness(&self) -> Option<u64> {
+    pub(crate) fn audit_completeness(&self) -> Option<u64> {
         let effects = self.facts.iter().filter(|one| matches!(one.fact, Fact::Effect { .. }));
         let effects: BTreeSet<_> = effects.filter_map(|one| one.fact.operation()).collect();
         let is_kept = |wanted: &&u64| {

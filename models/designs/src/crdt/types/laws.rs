@@ -226,7 +226,7 @@ fn of_words() -> impl Strategy<Value = or_set::Command> {
 
 /// Checks that replicas with the same edits of a text read the same words in the same order,
 /// whether the edits arrived as operations or in states.
-pub fn words_agree<T: Replicated<Command = or_set::Command>>() {
+pub(crate) fn words_agree<T: Replicated<Command = or_set::Command>>() {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     let run = runner.run(&steps(of_words()), |steps| {
         let execution = Execution::<T>::run(&steps);

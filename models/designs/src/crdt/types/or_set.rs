@@ -33,7 +33,7 @@ impl OrSet {
     }
 
     /// The dots of the adds of this element that are still present.
-    pub fn dots_of<'a>(&'a self, element: &'a Value) -> impl Iterator<Item = Dot> + 'a {
+    pub(crate) fn dots_of<'a>(&'a self, element: &'a Value) -> impl Iterator<Item = Dot> + 'a {
         let same = move |(dot, value): (Dot, &Value)| (value == element).then_some(dot);
         self.values().filter_map(same)
     }

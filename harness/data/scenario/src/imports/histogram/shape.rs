@@ -60,7 +60,7 @@ impl Shape {
     }
 
     /// The shape with the same count in each bucket and this mean; `None` if there is none.
-    pub fn with_mean(self, target_ns: f64) -> Option<Self> {
+    pub(crate) fn with_mean(self, target_ns: f64) -> Option<Self> {
         let all = self.buckets.len();
         let least_ns = self.narrowed(all, 0.0).mean_ns();
         let most_ns = self.narrowed(all, 2.0).mean_ns();

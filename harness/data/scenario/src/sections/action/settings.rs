@@ -59,7 +59,7 @@ pub(crate) struct Baseline<'a> {
 
 /// Whether a restart can change a parameter of a design. Timers and shares only affect what a node does next. Any other
 /// value may describe the nodes or their stored data, so the design has to declare it.
-pub fn is_settable(design: &DesignInfo, parameter: &ParameterInfo) -> bool {
+pub(crate) fn is_settable(design: &DesignInfo, parameter: &ParameterInfo) -> bool {
     let is_declared = design
         .controls
         .iter()

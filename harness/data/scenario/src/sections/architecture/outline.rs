@@ -129,7 +129,7 @@ impl<'a> Outline<'a> {
     }
 
     /// Like [`Self::find`], for the name in a value.
-    pub fn find_item(
+    pub(crate) fn find_item(
         &self,
         item: &Item,
         kinds: &[PartType],

@@ -212,7 +212,7 @@ impl PolicyKeys {
     }
 
     /// The same keys without health checks.
-    pub fn without_health(self) -> Self {
+    pub(crate) fn without_health(self) -> Self {
         Self { health: Switch::Unset, ..self }
     }
 
@@ -227,7 +227,7 @@ impl PolicyKeys {
     }
 
     /// Whether it sets a key whose state calls would otherwise share.
-    pub fn needs_own_link(&self) -> bool {
+    pub(crate) fn needs_own_link(&self) -> bool {
         let tables = [BREAKER.name, EJECT.name, HEALTH.name];
         OF_LINK.iter().map(|info| info.name).chain(tables).any(|key| self.spans.contains_key(key))
     }
@@ -251,7 +251,7 @@ impl PolicyKeys {
         mistakes
     }
 
-    pub fn call_policy(&self) -> CallPolicy {
+    pub(crate) fn call_policy(&self) -> CallPolicy {
         let settings = self.with_defaults();
         let duration = |key: ParameterInfo| settings.duration(key.name).expect("it has a default");
         let backoff_ns = duration(BACKOFF);

@@ -129,7 +129,7 @@ pub(super) struct Notes {
 }
 
 impl Notes {
-    pub fn guess_unless_stated(
+    pub(crate) fn guess_unless_stated(
         &mut self,
         fields: &mut Fields,
         key: &'static str,

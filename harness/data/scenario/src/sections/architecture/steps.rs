@@ -139,7 +139,7 @@ impl<'a> Calls<'a> {
     }
 
     /// Reads the table `to` of a service.
-    pub fn read_policies(&mut self, mut fields: Fields) {
+    pub(crate) fn read_policies(&mut self, mut fields: Fields) {
         for (name, span, item) in
             fields.entries().into_iter().filter(|(.., item)| !is_removed(item))
         {
@@ -197,7 +197,7 @@ impl<'a> Calls<'a> {
     }
 
     /// Reserves the id of a step at this position.
-    pub fn step_id(&mut self, span: Span) -> u32 {
+    pub(crate) fn step_id(&mut self, span: Span) -> u32 {
         self.notes.steps.push(span);
         self.notes.steps.len() as u32 - 1
     }
@@ -246,7 +246,12 @@ impl<'a> Calls<'a> {
     }
 
     /// A call that has this timeout unless the file states another.
-    pub fn call_with_timeout(&mut self, callee: PartId, verb: Verb, timeout_ns: u64) -> Call {
+    pub(crate) fn call_with_timeout(
+        &mut self,
+        callee: PartId,
+        verb: Verb,
+        timeout_ns: u64,
+    ) -> Call {
         let mut call = self.call(vec![callee], verb, &PolicyKeys::default());
         let own = self.by_callee.get(&callee).map(|(keys, _)| keys);
         if own.into_iter().chain([&self.general]).all(|keys| keys.span(TIMEOUT.name).is_none()) {

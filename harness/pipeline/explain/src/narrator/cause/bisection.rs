@@ -28,7 +28,7 @@ pub(super) struct NeededStall<'a> {
 }
 
 impl Logged<'_> {
-    pub fn is_in_memory(&self) -> bool {
+    pub(crate) fn is_in_memory(&self) -> bool {
         matches!(self.stall.point, StallPoint::InMemory { .. })
     }
 

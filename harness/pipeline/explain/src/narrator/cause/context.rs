@@ -160,7 +160,7 @@ impl<'a> AnomalyContext<'a> {
     }
 
     /// The needed faults whose beginning or whose stop of a node these sentences tell.
-    pub fn mentioned(&self, sentences: &[Sentence]) -> Vec<usize> {
+    pub(crate) fn mentioned(&self, sentences: &[Sentence]) -> Vec<usize> {
         let is_told = |ns| sentences.iter().any(|one| one.fault_ns == Some(ns));
         let stopping = self.stops.iter().filter(|stop| is_told(stop.ns)).map(|stop| stop.fault);
         let begun = self.needed().filter(|(_, fault)| fault.injected_ns.is_some_and(is_told));
@@ -211,7 +211,7 @@ impl<'a> AnomalyContext<'a> {
     }
 
     /// Whether it is known to need no faults, or only such as delay something.
-    pub fn is_of_timing(&self) -> bool {
+    pub(crate) fn is_of_timing(&self) -> bool {
         let delays =
             |fault: &ResolvedFault| FaultProfile::of(&fault.kind, &fault.settings).only_delays;
         self.is_tested && self.needed().all(|(_, fault)| delays(fault))
@@ -226,7 +226,7 @@ impl<'a> AnomalyContext<'a> {
     }
 
     /// Whether it is a stall that ended before the last change of the anomaly began, and during none of its operations.
-    pub fn is_past_stall(&self, stop: Stop<'_>) -> bool {
+    pub(crate) fn is_past_stall(&self, stop: Stop<'_>) -> bool {
         let Some(end_ns) = self.stall_ns(stop).map(|ns| stop.ns + ns) else { return false };
         self.race.is_none()
             && self.changes.last().is_some_and(|one| end_ns < one.invoke.ns)
@@ -255,7 +255,7 @@ impl<'a> AnomalyContext<'a> {
     }
 
     /// `At 1.000 s, n1's sync of log failed with EIO`
-    pub fn failed_call(&self, call: &LogLine) -> Option<Sentence> {
+    pub(crate) fn failed_call(&self, call: &LogLine) -> Option<Sentence> {
         let what = match &call.entry {
             LogEntry::FailedSync(sync) => disk::failed_sync(sync),
             LogEntry::ShortWrite(write) => format!("full disk {}", disk::short_write(write)),

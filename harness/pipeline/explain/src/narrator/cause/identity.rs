@@ -72,7 +72,7 @@ impl<'a> Identity<'a> {
     }
 
     /// Like [`Self::is_among`], but another read that misses the same change does not count.
-    pub fn is_exactly_among(&self, shown: &[Trail]) -> bool {
+    pub(crate) fn is_exactly_among(&self, shown: &[Trail]) -> bool {
         let has_all = |one: &Trail| self.marks.iter().all(|id| one.anomaly.operations.contains(id));
         shown.iter().any(|one| self.is(one) && has_all(one))
     }
@@ -95,17 +95,17 @@ impl<'a> Identity<'a> {
     }
 
     /// Whether the guarantee breaks at about the same time.
-    pub fn has_like_among(&self, shown: &[Trail]) -> bool {
+    pub(crate) fn has_like_among(&self, shown: &[Trail]) -> bool {
         self.of_its_code(shown).any(|one| self.is_near(one, ALIKE_NS))
     }
 
     /// Whether a fault was over well before the operations of the anomaly began.
-    pub fn is_long_after(&self, fault: &ResolvedFault) -> bool {
+    pub(crate) fn is_long_after(&self, fault: &ResolvedFault) -> bool {
         let over_ns = fault.healed_ns.or(fault.injected_ns);
         over_ns.zip(self.begin_ns).is_some_and(|(over_ns, begin_ns)| over_ns + ALIKE_NS < begin_ns)
     }
 
-    pub fn has_code_among(&self, shown: &[Trail]) -> bool {
+    pub(crate) fn has_code_among(&self, shown: &[Trail]) -> bool {
         self.of_its_code(shown).next().is_some()
     }
 

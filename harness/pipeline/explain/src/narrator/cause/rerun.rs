@@ -77,7 +77,7 @@ impl Judged {
     }
 
     /// The same, but these other anomalies of the run do not count for this one.
-    pub fn seen_beside(&self, this: &Identity<'_>, others: &[Identity<'_>]) -> Seen {
+    pub(crate) fn seen_beside(&self, this: &Identity<'_>, others: &[Identity<'_>]) -> Seen {
         let counts = |one: &&Trail| this.is(one) || !others.iter().any(|other| other.is(one));
         let anomalies = self.anomalies.iter().filter(counts).cloned().collect();
         Self { anomalies, unknown: self.unknown.clone(), failed_tests: self.failed_tests.clone() }

@@ -131,7 +131,7 @@ impl<'a> Stop<'a> {
         Some(Self { node, ns: hit_ns.min(ns), hit, failpoint: None, stack, fault, is_orderly })
     }
 
-    pub fn is_crash(self) -> bool {
+    pub(crate) fn is_crash(self) -> bool {
         matches!(self.hit, Hit::Crash | Hit::PowerFailure)
     }
 

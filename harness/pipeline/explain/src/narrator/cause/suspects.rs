@@ -156,18 +156,18 @@ impl Reach {
     }
 
     /// Whether a fault failed a write or a sync on the path of the anomaly.
-    pub fn has_failed_call(&self, timeline: &Timeline<'_>, fault: &ResolvedFault) -> bool {
+    pub(crate) fn has_failed_call(&self, timeline: &Timeline<'_>, fault: &ResolvedFault) -> bool {
         timeline.failed_calls(fault).any(|call| self.is_on_path(timeline, call))
     }
 
     /// Whether a member of the anomaly made a call before it. A failed test names no member, so any member counts then.
-    pub fn is_earlier_call(&self, timeline: &Timeline<'_>, call: &LogLine) -> bool {
+    pub(crate) fn is_earlier_call(&self, timeline: &Timeline<'_>, call: &LogLine) -> bool {
         let has_members = self.nodes.iter().any(|node| timeline.is_server(*node));
         call.ns <= self.until_ns && (self.nodes.contains(&call.node) || !has_members)
     }
 
     /// Whether a member of the anomaly made a call during one of its changes, or later but before it had synced that change.
-    pub fn is_on_path(&self, timeline: &Timeline<'_>, call: &LogLine) -> bool {
+    pub(crate) fn is_on_path(&self, timeline: &Timeline<'_>, call: &LogLine) -> bool {
         let concerns = |change_ns: &RangeInclusive<u64>| {
             change_ns.contains(&call.ns)
                 || *change_ns.end() < call.ns
@@ -200,7 +200,12 @@ impl Reach {
     }
 
     /// How much a member that a fault hit has to do with the anomaly.
-    pub fn involvement(&self, timeline: &Timeline<'_>, fault: usize, node: NodeIndex) -> [bool; 2] {
+    pub(crate) fn involvement(
+        &self,
+        timeline: &Timeline<'_>,
+        fault: usize,
+        node: NodeIndex,
+    ) -> [bool; 2] {
         let mut stops = Stop::all(timeline, &[fault]).into_iter();
         [self.nodes.contains(&node), stops.any(|it| it.node == node && is_lossy(timeline, it))]
     }

@@ -113,7 +113,7 @@ impl<'a> Harm<'a> {
         Some(Period { from_ns, to_ns: self.periods.iter().map(|period| period.to_ns).max()? })
     }
 
-    pub fn count_in(&self, periods: &[Period]) -> usize {
+    pub(crate) fn count_in(&self, periods: &[Period]) -> usize {
         let is_inside = |sample: &&Period| periods.iter().any(|period| period.overlaps(**sample));
         self.periods.iter().filter(is_inside).count()
     }
@@ -122,12 +122,12 @@ impl<'a> Harm<'a> {
         2 * count > self.periods.len()
     }
 
-    pub fn is_mostly_in(&self, period: Period) -> bool {
+    pub(crate) fn is_mostly_in(&self, period: Period) -> bool {
         self.is_majority(self.count_in(&[period]))
     }
 
     /// The period that holds most of the harm, if there is one.
-    pub fn main_span(&self, periods: impl IntoIterator<Item = Period>) -> Option<Period> {
+    pub(crate) fn main_span(&self, periods: impl IntoIterator<Item = Period>) -> Option<Period> {
         let main = periods.into_iter().max_by_key(|period| self.count_in(&[*period]));
         main.filter(|period| self.is_mostly_in(*period))
     }

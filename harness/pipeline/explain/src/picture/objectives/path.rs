@@ -139,7 +139,7 @@ impl<'a> Paths<'a> {
     }
 
     /// The last call of a node to the part of its peer that was sent and failed, even if the trace does not have it.
-    pub fn last_failed_call(&self, wait: &Wait) -> Option<&CallSample> {
+    pub(crate) fn last_failed_call(&self, wait: &Wait) -> Option<&CallSample> {
         let graph = self.tracer.run.call_graph.as_ref()?;
         let logs = graph.calls.iter().filter(|log| graph.parts[log.to].nodes.contains(&wait.peer));
         logs.flat_map(|log| &log.samples).rfind(|call| {
@@ -151,7 +151,11 @@ impl<'a> Paths<'a> {
     }
 
     /// Where the latest call of a node to the part of its peer failed, or else, if any call will do, where it spent its time.
-    pub fn earlier_call(&self, wait: &Wait, must_have_failed: bool) -> Option<(&TaskSpan, Wait)> {
+    pub(crate) fn earlier_call(
+        &self,
+        wait: &Wait,
+        must_have_failed: bool,
+    ) -> Option<(&TaskSpan, Wait)> {
         let tracer = &self.tracer;
         let parts = &tracer.run.call_graph.as_ref()?.parts;
         let callee = parts.iter().find(|part| part.nodes.contains(&wait.peer))?;

@@ -120,7 +120,7 @@ impl Reach {
         self.spans_until(self.end_ns, holds)
     }
 
-    pub fn spans_until(&self, end_ns: u64, holds: impl Fn(u64) -> bool) -> Vec<Period> {
+    pub(crate) fn spans_until(&self, end_ns: u64, holds: impl Fn(u64) -> bool) -> Vec<Period> {
         let mut spans = Vec::new();
         let mut since_ns = None;
         for &ns in self.changes.range(..end_ns) {
@@ -141,7 +141,7 @@ impl Reach {
     }
 
     /// Whether the network carries a request and its response between two members.
-    pub fn are_linked(&self, one: NodeIndex, other: NodeIndex, ns: u64) -> bool {
+    pub(crate) fn are_linked(&self, one: NodeIndex, other: NodeIndex, ns: u64) -> bool {
         let has_client = one.max(other) >= self.servers;
         !self.cuts.iter().filter(|cut| cut.span.contains(ns)).any(|cut| {
             let applies = if has_client { cut.stops_clients } else { cut.stops_peers };

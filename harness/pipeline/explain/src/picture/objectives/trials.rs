@@ -57,12 +57,12 @@ impl<'a> Trials<'a> {
     }
 
     /// The same trials, for a copy of the run that has more details.
-    pub fn with_run(self, run: &'a Run) -> Self {
+    pub(crate) fn with_run(self, run: &'a Run) -> Self {
         Self { run, ..self }
     }
 
     /// Runs the trial without faults now, if an SLO will need it.
-    pub fn run_calm(&self) {
+    pub(crate) fn run_calm(&self) {
         if self.run.slos.iter().any(|slo| slo.met == Some(false)) {
             self.with(0, &[]);
         }

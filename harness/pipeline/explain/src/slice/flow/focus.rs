@@ -43,13 +43,13 @@ impl Focus {
 
 impl Flow<'_> {
     /// From now on, follows operations only through the parts that are related to this one. `None` selects all parts.
-    pub fn focus_on(&mut self, part: Option<&str>) {
+    pub(crate) fn focus_on(&mut self, part: Option<&str>) {
         let map = self.timeline.run.service_map.as_ref();
         self.focus = map.zip(part).map(|(map, part)| Focus::new(map, part));
     }
 
     /// Whether a node is a client, or belongs to a part in focus.
-    pub fn is_related(&self, node: NodeIndex) -> bool {
+    pub(crate) fn is_related(&self, node: NodeIndex) -> bool {
         self.focus.as_ref().and_then(|focus| focus.0.get(usize::from(node))) != Some(&false)
     }
 }

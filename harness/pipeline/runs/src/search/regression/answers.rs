@@ -37,7 +37,7 @@ impl Answers {
         }
     }
 
-    pub fn has_ok(&self, function: &str) -> bool {
+    pub(crate) fn has_ok(&self, function: &str) -> bool {
         self.kept.ok.contains(function) || self.drawn.ok.contains(function)
     }
 

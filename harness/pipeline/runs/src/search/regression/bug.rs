@@ -70,7 +70,7 @@ impl<'a> Bug<'a> {
     }
 
     /// For a run that counts only because another assertion fails in it: why it does.
-    pub fn why_another_counts(&self, run: &Run) -> Option<String> {
+    pub(crate) fn why_another_counts(&self, run: &Run) -> Option<String> {
         let kept = self.assertion?;
         let failed = Vec::from_iter(run.anomalies().filter_map(|one| asserted::name(run, one)));
         let other = failed.first().filter(|_| !failed.contains(&kept))?;

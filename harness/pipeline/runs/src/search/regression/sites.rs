@@ -61,7 +61,7 @@ impl Sites {
     }
 
     /// Whether a failpoint of the scenario has no site any more.
-    pub fn lack_one_of(&self, scenario: &Scenario) -> bool {
+    pub(crate) fn lack_one_of(&self, scenario: &Scenario) -> bool {
         points(scenario).any(|point| match kept(scenario, &point) {
             Some(kept) => !self.passed.values().any(|site| is_same(kept, site)),
             None => !self.has(&point),

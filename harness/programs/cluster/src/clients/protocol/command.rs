@@ -119,12 +119,12 @@ impl Running {
     }
 
     /// Starts a program in a process group of its own.
-    pub fn start_group(words: &[String]) -> io::Result<Self> {
+    pub(crate) fn start_group(words: &[String]) -> io::Result<Self> {
         Self::start_group_with(words, |_| {})
     }
 
     /// The same, with further settings.
-    pub fn start_group_with(
+    pub(crate) fn start_group_with(
         words: &[String],
         prepare: impl FnOnce(&mut std::process::Command),
     ) -> io::Result<Self> {
@@ -141,7 +141,7 @@ impl Running {
     }
 
     /// Kills the process group, unless the program has ended.
-    pub fn kill_group(&mut self) {
+    pub(crate) fn kill_group(&mut self) {
         #[cfg(unix)]
         if matches!(self.child.try_wait(), Ok(None)) {
             let group = nix::unistd::Pid::from_raw(self.child.id().cast_signed());

@@ -15,7 +15,7 @@ impl LateAnswer {
     }
 
     /// For a request that is complete with this future.
-    pub fn of_future(answer: impl Future + Send + 'static, runtime: Runtime) -> Self {
+    pub(crate) fn of_future(answer: impl Future + Send + 'static, runtime: Runtime) -> Self {
         // The future is dropped before its runtime.
         let mut both = (Box::pin(answer), runtime);
         Self::new(move |time| {

@@ -23,7 +23,7 @@ impl SmokeTest<'_> {
     /// Adds this many elements to a set.
     ///
     /// Errors: reads return only a page of it, or the description does not follow the pages.
-    pub fn look_for_pages(mut self, elements: usize) -> Result<Progress, Refusal> {
+    pub(crate) fn look_for_pages(mut self, elements: usize) -> Result<Progress, Refusal> {
         let workload = &self.context.workload;
         let adds = workload.changes.iter().any(|(function, _)| function == "add");
         // What is added to the only list of a system that already runs would stay there.

@@ -121,7 +121,7 @@ pub fn find(lines: &[String]) -> Option<Reason> {
 }
 
 /// The reason of a process that a signal such as `SIGSEGV` killed. An ordinary error does not explain that.
-pub fn find_for_signal(lines: &[String]) -> Option<Reason> {
+pub(crate) fn find_for_signal(lines: &[String]) -> Option<Reason> {
     crash_report(lines).or_else(|| Some(Reason::guessed(lines, first_fatal_line(lines)?)))
 }
 

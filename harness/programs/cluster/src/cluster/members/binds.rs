@@ -39,7 +39,7 @@ impl Binds {
     }
 
     /// The copies on the disks of members that belong inside a bound folder, each after its path from there.
-    pub fn own_inside(&self, outer: &Path) -> Vec<(PathBuf, PathBuf)> {
+    pub(crate) fn own_inside(&self, outer: &Path) -> Vec<(PathBuf, PathBuf)> {
         let own = self.own.iter().filter(|_| self.origins.iter().any(|it| it == outer));
         own.filter_map(|bind| Some((below(outer, &bind.origin)?.into(), bind.copy.clone())))
             .collect()

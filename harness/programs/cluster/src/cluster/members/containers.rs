@@ -86,7 +86,7 @@ impl Containers {
     }
 
     /// The files on the disks of members that are as the user has bound them.
-    pub fn unchanged_copies(&self) -> impl Iterator<Item = PathBuf> {
+    pub(crate) fn unchanged_copies(&self) -> impl Iterator<Item = PathBuf> {
         self.binds.own.iter().flat_map(OwnBind::unchanged)
     }
 

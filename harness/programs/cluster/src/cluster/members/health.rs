@@ -53,11 +53,11 @@ impl Monitor {
         Some(monitor)
     }
 
-    pub fn is_unhealthy(&self) -> bool {
+    pub(crate) fn is_unhealthy(&self) -> bool {
         !self.is_healthy && self.failures >= self.check.retries.unwrap_or(RETRIES)
     }
 
-    pub fn is_checking(&self) -> bool {
+    pub(crate) fn is_checking(&self) -> bool {
         self.running_since.is_some()
     }
 

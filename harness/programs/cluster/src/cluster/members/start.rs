@@ -127,7 +127,7 @@ impl Members {
     }
 
     /// Like [`Self::attend_units`], but also waits for the restarts.
-    pub fn are_running(&mut self) -> Result<(), String> {
+    pub(crate) fn are_running(&mut self) -> Result<(), String> {
         self.attend_units()?;
         while self.start.units.iter().any(|unit| matches!(unit.stage, Stage::Restarting { .. })) {
             thread::sleep(DELAY_FIRST);

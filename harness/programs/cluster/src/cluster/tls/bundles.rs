@@ -30,11 +30,11 @@ const KEY_STORES: [&str; 4] = [
 pub(super) struct View<'a>(pub &'a Launch);
 
 impl<'a> View<'a> {
-    pub fn system_bundles(self) -> impl Iterator<Item = PathBuf> {
+    pub(crate) fn system_bundles(self) -> impl Iterator<Item = PathBuf> {
         OF_SYSTEMS.into_iter().map(PathBuf::from).filter(move |path| self.has(path))
     }
 
-    pub fn python_bundles(self) -> BTreeSet<PathBuf> {
+    pub(crate) fn python_bundles(self) -> BTreeSet<PathBuf> {
         let versions = self.prefixes().into_iter().flat_map(|it| self.pythons_in(it.join("lib")));
         let installed =
             versions.flat_map(|it| ["site-packages", "dist-packages"].map(|name| it.join(name)));
@@ -45,7 +45,7 @@ impl<'a> View<'a> {
             .collect()
     }
 
-    pub fn key_store(self) -> Option<Vec<u8>> {
+    pub(crate) fn key_store(self) -> Option<Vec<u8>> {
         let home = PathBuf::from(self.variable("JAVA_HOME").unwrap_or("/usr".into()));
         KEY_STORES.iter().find_map(|path| self.read(&home.join(path)))
     }
@@ -63,7 +63,7 @@ impl<'a> View<'a> {
     }
 
     /// Where a path is in the container's own copy of its image; `None` if it is elsewhere.
-    pub fn in_image(self, path: &Path) -> Option<PathBuf> {
+    pub(crate) fn in_image(self, path: &Path) -> Option<PathBuf> {
         resolve(&self.container().filter(|_| self.mount_of(path).is_none())?.root, path).ok()
     }
 

@@ -38,7 +38,7 @@ impl Callee {
     }
 
     /// The same one, for a further connection of the caller.
-    pub fn with_spare_port(mut self, relay: &Inner) -> Self {
+    pub(crate) fn with_spare_port(mut self, relay: &Inner) -> Self {
         if let Self::Member { caller, .. } = &mut self {
             let count = relay.spare_ports_used.fetch_add(1, Ordering::Relaxed);
             caller.set_port(SPARE_PORTS.start + (count % SPARE_PORTS.len()) as u16);

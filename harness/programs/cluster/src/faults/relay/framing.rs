@@ -94,12 +94,12 @@ impl Framing {
         self.unanswered.is_empty() && self.requests.is_between() && self.answers.is_between()
     }
 
-    pub fn is_within_body(&self) -> bool {
+    pub(crate) fn is_within_body(&self) -> bool {
         !matches!(self.requests.part, Part::Head | Part::Rest)
     }
 
     /// Whether the caller has begun a further request without waiting for an answer.
-    pub fn is_pipelined(&self) -> bool {
+    pub(crate) fn is_pipelined(&self) -> bool {
         self.unanswered.len() > 1 || self.requests.part == Part::Head && !self.requests.is_between()
     }
 }

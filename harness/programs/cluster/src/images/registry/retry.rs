@@ -21,7 +21,7 @@ pub enum Failure {
 }
 
 impl Failure {
-    pub fn transient(why: impl Into<String>) -> Self {
+    pub(crate) fn transient(why: impl Into<String>) -> Self {
         Self::Transient { why: why.into(), wait: None }
     }
 }
@@ -46,14 +46,14 @@ impl From<reqwest::Error> for Failure {
 }
 
 /// Source: RFC 9110, section 10.2.3.
-pub fn retry_after(response: &Response) -> Option<Duration> {
+pub(crate) fn retry_after(response: &Response) -> Option<Duration> {
     let text = response.headers().get(RETRY_AFTER)?.to_str().ok()?;
     let until = || httpdate::parse_http_date(text).ok()?.duration_since(SystemTime::now()).ok();
     text.parse().map(Duration::from_secs).ok().or_else(until)
 }
 
 /// Waits as long as the registry asks, or else 1, 2, 4 and 8 seconds.
-pub fn with_retries<T>(
+pub(crate) fn with_retries<T>(
     attempt: impl Fn() -> Result<T, Failure>,
     tell: &dyn Fn(&str),
 ) -> io::Result<T> {

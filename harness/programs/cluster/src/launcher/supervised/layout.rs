@@ -115,7 +115,7 @@ impl Layout {
     }
 
     /// Applies [`Self::recognisable`] to all texts of a record but those of its history and its trace.
-    pub fn make_recognisable(&self, record: &mut Record) {
+    pub(crate) fn make_recognisable(&self, record: &mut Record) {
         // Few texts have such a path.
         let change =
             |text: &str| if text.contains(FOLDER) { self.recognisable(text) } else { text.into() };

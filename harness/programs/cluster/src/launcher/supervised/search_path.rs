@@ -36,7 +36,7 @@ impl SearchPath {
         FOLDERS.search_path(wanted, here)
     }
 
-    pub fn create_links(&self) -> io::Result<()> {
+    pub(crate) fn create_links(&self) -> io::Result<()> {
         fs::create_dir(LINKS)?;
         #[cfg(unix)]
         for (name, target) in &self.links {

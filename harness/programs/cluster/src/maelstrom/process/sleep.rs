@@ -48,14 +48,14 @@ mod number {
     pub const READ: u64 = 0;
     pub const POLL: u64 = 7;
     pub const SELECT: u64 = 23;
-    pub const NANOSLEEP: u64 = 35;
-    pub const FUTEX: u64 = 202;
-    pub const CLOCK_NANOSLEEP: u64 = 230;
-    pub const EPOLL_WAIT: u64 = 232;
-    pub const PSELECT6: u64 = 270;
-    pub const PPOLL: u64 = 271;
-    pub const EPOLL_PWAIT: u64 = 281;
-    pub const EPOLL_PWAIT2: u64 = 441;
+    pub(crate) const NANOSLEEP: u64 = 35;
+    pub(crate) const FUTEX: u64 = 202;
+    pub(crate) const CLOCK_NANOSLEEP: u64 = 230;
+    pub(crate) const EPOLL_WAIT: u64 = 232;
+    pub(crate) const PSELECT6: u64 = 270;
+    pub(crate) const PPOLL: u64 = 271;
+    pub(crate) const EPOLL_PWAIT: u64 = 281;
+    pub(crate) const EPOLL_PWAIT2: u64 = 441;
 }
 
 /// The numbers that newer processors share. Older calls do not exist there.
@@ -64,14 +64,14 @@ mod number {
     pub const READ: u64 = 63;
     pub const POLL: u64 = u64::MAX;
     pub const SELECT: u64 = u64::MAX - 1;
-    pub const NANOSLEEP: u64 = 101;
-    pub const FUTEX: u64 = 98;
-    pub const CLOCK_NANOSLEEP: u64 = 115;
-    pub const EPOLL_WAIT: u64 = u64::MAX - 2;
-    pub const PSELECT6: u64 = 72;
-    pub const PPOLL: u64 = 73;
-    pub const EPOLL_PWAIT: u64 = 22;
-    pub const EPOLL_PWAIT2: u64 = 441;
+    pub(crate) const NANOSLEEP: u64 = 101;
+    pub(crate) const FUTEX: u64 = 98;
+    pub(crate) const CLOCK_NANOSLEEP: u64 = 115;
+    pub(crate) const EPOLL_WAIT: u64 = u64::MAX - 2;
+    pub(crate) const PSELECT6: u64 = 72;
+    pub(crate) const PPOLL: u64 = 73;
+    pub(crate) const EPOLL_PWAIT: u64 = 22;
+    pub(crate) const EPOLL_PWAIT2: u64 = 441;
 }
 
 /// Interprets the content of `/proc/PID/task/TID/syscall`. `None` if the thread runs, or if the call is not one for

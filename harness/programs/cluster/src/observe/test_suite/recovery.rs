@@ -35,7 +35,7 @@ pub(super) struct Recovery {
 
 impl Recovery {
     /// When the next run after the faults begins, or `None` if the runs are over.
-    pub fn next_run_ns(&self, runs: &[Ended]) -> Option<u64> {
+    pub(crate) fn next_run_ns(&self, runs: &[Ended]) -> Option<u64> {
         let last = runs.last()?;
         if last.has_passed() {
             // The original run has already looked for relapses.

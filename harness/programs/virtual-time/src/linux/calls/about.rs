@@ -13,8 +13,8 @@ use super::time::SLEEP_NS_MIN;
 use super::{Caller, DONE, Outcome, Step};
 use crate::linux::host::Clock;
 
-pub const MEMORY_KIB: u64 = 8 << 20;
-pub const FREE_KIB: u64 = MEMORY_KIB / 2;
+pub(crate) const MEMORY_KIB: u64 = 8 << 20;
+pub(crate) const FREE_KIB: u64 = MEMORY_KIB / 2;
 
 impl Caller<'_> {
     /// The number of processors that the caller sees. Threads still take turns, and all of them run on processor 0.
@@ -40,12 +40,12 @@ pub fn succeed<A>(_: &mut Caller<'_>, _: A) -> Outcome {
     DONE
 }
 
-pub fn random_bytes(caller: &mut Caller<'_>, call: Describe) -> Outcome {
+pub(crate) fn random_bytes(caller: &mut Caller<'_>, call: Describe) -> Outcome {
     let noise = caller.noise(call.length as usize);
     call.answer.put(&noise).map(|()| Step::Return(noise.len() as i64))
 }
 
-pub fn memory_and_load(caller: &mut Caller<'_>, call: Describe) -> Outcome {
+pub(crate) fn memory_and_load(caller: &mut Caller<'_>, call: Describe) -> Outcome {
     let mut words = [0; (offset_of!(sysinfo, mem_unit) + 8) / 8];
     words[offset_of!(sysinfo, uptime) / 8] = caller.read(Clock::Monotonic) / SECOND;
     words[offset_of!(sysinfo, totalram) / 8] = MEMORY_KIB << 10;
@@ -59,7 +59,7 @@ pub fn core(_: &mut Caller<'_>, call: Describe) -> Outcome {
     call.answer.put_int(0).and(call.node.put_int(0)).and(DONE)
 }
 
-pub fn affinity(caller: &mut Caller<'_>, call: Describe) -> Outcome {
+pub(crate) fn affinity(caller: &mut Caller<'_>, call: Describe) -> Outcome {
     caller.find_thread(call.who).ok_or(Errno::SRCH)?;
     let allowed = caller.processor_mask().to_ne_bytes();
     // A description may pin a program to any core of the user's machine.
@@ -76,7 +76,7 @@ pub fn affinity(caller: &mut Caller<'_>, call: Describe) -> Outcome {
     }
 }
 
-pub fn time_slice(caller: &mut Caller<'_>, call: Describe) -> Outcome {
+pub(crate) fn time_slice(caller: &mut Caller<'_>, call: Describe) -> Outcome {
     caller.find_thread(call.who).ok_or(Errno::SRCH)?;
     call.answer.put_span(SLEEP_NS_MIN, 1).and(DONE)
 }

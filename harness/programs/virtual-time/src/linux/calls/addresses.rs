@@ -11,13 +11,13 @@ use crate::linux::net::Kind;
 const LENGTH_V4: u32 = 16;
 const LENGTH_V6: u32 = 24;
 
-pub fn family_at(at: Pointer, length: u32) -> Result<i32> {
+pub(crate) fn family_at(at: Pointer, length: u32) -> Result<i32> {
     let bytes = at.bytes(length.min(2) as usize)?;
     Ok(u16::from_ne_bytes(*bytes.first_chunk().ok_or(Errno::INVAL)?).into())
 }
 
 /// Reads a `sockaddr_in` or a `sockaddr_in6`.
-pub fn read_address(at: Pointer, length: u32) -> Result<SocketAddr> {
+pub(crate) fn read_address(at: Pointer, length: u32) -> Result<SocketAddr> {
     let (family, bytes) = (family_at(at, length)?, at.bytes(length.min(LENGTH_V6) as usize)?);
     let ip = match family {
         libc::AF_INET if length >= LENGTH_V4 => {
@@ -32,7 +32,7 @@ pub fn read_address(at: Pointer, length: u32) -> Result<SocketAddr> {
 }
 
 /// Reads an address, if a socket of this kind takes its family.
-pub fn read_address_for(kind: Kind, at: Pointer, length: u32) -> Result<SocketAddr> {
+pub(crate) fn read_address_for(kind: Kind, at: Pointer, length: u32) -> Result<SocketAddr> {
     match family_at(at, length)? {
         libc::AF_INET6 if !kind.is_v6 => Err(Errno::AFNOSUPPORT),
         libc::AF_INET if kind.is_v6 && !kind.is_datagram => Err(Errno::INVAL),
@@ -41,7 +41,7 @@ pub fn read_address_for(kind: Kind, at: Pointer, length: u32) -> Result<SocketAd
 }
 
 /// An address in the family of a socket.
-pub fn address_bytes(address: SocketAddr, kind: Kind) -> Vec<u8> {
+pub(crate) fn address_bytes(address: SocketAddr, kind: Kind) -> Vec<u8> {
     let between_flow_and_scope = |ip: Ipv6Addr| [&[0; 4][..], &ip.octets(), &[0; 4]].concat();
     let (family, rest) = match address.ip() {
         IpAddr::V4(ip) if !kind.is_v6 => (libc::AF_INET, [&ip.octets()[..], &[0; 8]].concat()),
@@ -52,7 +52,7 @@ pub fn address_bytes(address: SocketAddr, kind: Kind) -> Vec<u8> {
 }
 
 /// Writes as much of an address as there is room for, and its length.
-pub fn put_address(at: Pointer, length: Pointer, bytes: &[u8]) -> Result<()> {
+pub(crate) fn put_address(at: Pointer, length: Pointer, bytes: &[u8]) -> Result<()> {
     if at.is_null() {
         return Ok(());
     }

@@ -19,7 +19,7 @@ const BYTES_MAX: u64 = 32 << 10;
 /// The links in this folder lead to such authorities.
 const PUBLIC: &str = "/etc/ssl/certs";
 
-pub fn note_invalid(caller: &mut Caller<'_>, folder: Fd, path: &Path) {
+pub(crate) fn note_invalid(caller: &mut Caller<'_>, folder: Fd, path: &Path) {
     let Some(bytes) = read_candidate(caller, folder, path) else { return };
     let host = caller.thread().host;
     let now =

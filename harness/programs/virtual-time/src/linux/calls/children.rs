@@ -11,7 +11,7 @@ use crate::linux::memory::Pointer;
 /// The position of the child's id in a `siginfo_t`.
 const INFO_PID: u64 = 16;
 
-pub fn await_child(caller: &mut Caller<'_>, call: AwaitChild) -> Outcome {
+pub(crate) fn await_child(caller: &mut Caller<'_>, call: AwaitChild) -> Outcome {
     let AwaitChild { info, options, usage, .. } = call;
     let waits = options.0 & libc::WNOHANG == 0 && !caller.is_interrupted(None);
     if !waits && (caller.is_wrack() || !may_have_children(caller)) {
@@ -49,7 +49,7 @@ fn may_have_children(caller: &Caller<'_>) -> bool {
     caller.process().has_forked || threads[caller.tid].namespace == threads[caller.tid].pid
 }
 
-pub fn clear_at_exit(caller: &mut Caller<'_>, call: Exit) -> Outcome {
+pub(crate) fn clear_at_exit(caller: &mut Caller<'_>, call: Exit) -> Outcome {
     caller.thread().cleared = call.word.address;
     Ok(Step::Kernel)
 }

@@ -35,7 +35,7 @@ pub struct Control {
 impl Transfer {
     /// Writes the flags of a message, and its control messages as far as there is room. Source:
     /// `put_cmsg`.
-    pub fn put_control(&self, controls: &[Control], mut flags: i32) -> Result<()> {
+    pub(crate) fn put_control(&self, controls: &[Control], mut flags: i32) -> Result<()> {
         if !matches!(self.number, Sysno::recvmsg | Sysno::recvmmsg) {
             return Ok(());
         }

@@ -27,7 +27,7 @@ pub struct Opening {
     is_met: bool,
 }
 
-pub fn is_named_pipe(path: &Path, stat: &Stat) -> bool {
+pub(crate) fn is_named_pipe(path: &Path, stat: &Stat) -> bool {
     kind(stat) == FileType::Fifo && statfs(path).is_ok_and(|system| system.f_type != PIPEFS_MAGIC)
 }
 

@@ -89,7 +89,7 @@ pub fn write(caller: &mut Caller<'_>, call: Transfer, file: &OwnedFd, stat: &Sta
 }
 
 /// Executes a call that makes an edit, and records what it has done.
-pub fn edit_file(
+pub(crate) fn edit_file(
     caller: &mut Caller<'_>,
     file: &OwnedFd,
     edit: Edit,
@@ -233,7 +233,7 @@ fn can_stay_sparse(caller: &mut Caller<'_>, file: &OwnedFd, stat: &Stat, length:
             || stat.st_nlink > 0 && !is_limited(caller, stat) && fits())
 }
 
-pub fn map_shared(caller: &mut Caller<'_>, call: Map) -> Outcome {
+pub(crate) fn map_shared(caller: &mut Caller<'_>, call: Map) -> Outcome {
     let Map { at, length, access, flags, fd, .. } = call;
     if flags.0 & libc::MAP_ANONYMOUS == 0 {
         let file = caller.file(fd)?;
@@ -251,7 +251,7 @@ pub fn map_shared(caller: &mut Caller<'_>, call: Map) -> Outcome {
     caller.execute(Map { at: at.to(address), flags, ..call }).map(Step::Return)
 }
 
-pub fn lock_file(caller: &mut Caller<'_>, call: Lock) -> Outcome {
+pub(crate) fn lock_file(caller: &mut Caller<'_>, call: Lock) -> Outcome {
     if call.operation.0 & (libc::LOCK_NB | libc::LOCK_UN) != 0 {
         return Ok(Step::Kernel);
     }
@@ -259,12 +259,12 @@ pub fn lock_file(caller: &mut Caller<'_>, call: Lock) -> Outcome {
     acquire(caller, Lock { operation, ..call }, Span::default())
 }
 
-pub fn lock_range(caller: &mut Caller<'_>, call: Lock) -> Outcome {
+pub(crate) fn lock_range(caller: &mut Caller<'_>, call: Lock) -> Outcome {
     let command = if call.command.0 == libc::F_SETLKW { libc::F_SETLK } else { libc::F_OFD_SETLK };
     acquire(caller, Lock { command: LockCommand(command), ..call }, Span::default())
 }
 
-pub fn change_semaphores(caller: &mut Caller<'_>, call: Semaphores) -> Outcome {
+pub(crate) fn change_semaphores(caller: &mut Caller<'_>, call: Semaphores) -> Outcome {
     let at_once = Semaphores { number: Sysno::semtimedop, timeout: caller.zero_timeout(), ..call };
     acquire(caller, at_once, call.timeout)
 }

@@ -69,7 +69,7 @@ impl Futexes {
 
     /// When a thread ends or replaces its program, the kernel clears the word on which others wait
     /// for that, and marks its robust mutexes. This wakes those whose words have changed.
-    pub fn wake_after_end(&mut self, ended: Tid, threads: &mut Threads) {
+    pub(crate) fn wake_after_end(&mut self, ended: Tid, threads: &mut Threads) {
         let host = Some(threads[ended].clock_host());
         self.wake(threads, usize::MAX, |Waiter { key, value, .. }| {
             key.shared_on == host && key.word.int().is_ok_and(|word| word != *value)

@@ -60,7 +60,7 @@ fn ask_kernel(caller: &mut Caller<'_>, call: Device) -> Outcome {
 
 /// The kernel knows none of the sockets that `NETLINK_SOCK_DIAG` would list. Programs get a socket
 /// that refuses each request, as without that part of the kernel, and then read `/proc/net`.
-pub fn create_netlink(caller: &mut Caller<'_>, call: CreateSocket) -> Outcome {
+pub(crate) fn create_netlink(caller: &mut Caller<'_>, call: CreateSocket) -> Outcome {
     if call.protocol != libc::NETLINK_SOCK_DIAG {
         return Ok(Step::Kernel);
     }
@@ -72,7 +72,7 @@ pub fn create_netlink(caller: &mut Caller<'_>, call: CreateSocket) -> Outcome {
 }
 
 /// Sends the request of such a socket with a type that does not exist.
-pub fn refuse_diagnosis(call: Transfer, file: &OwnedFd) -> Outcome {
+pub(crate) fn refuse_diagnosis(call: Transfer, file: &OwnedFd) -> Outcome {
     let buffers = call.message()?.buffers;
     let mut header = buffers.gather(0, HEADER_BYTES)?;
     header.get_mut(..6).ok_or(Errno::INVAL)?.copy_from_slice(&[

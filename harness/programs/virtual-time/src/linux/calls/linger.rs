@@ -17,7 +17,7 @@ fn instruction(code: u32, steps: u64, value: u32) -> u64 {
     u64::from(code) | steps << 24 | u64::from(value) << 32
 }
 
-pub fn stop_at_close(caller: &mut Caller<'_>) {
+pub(crate) fn stop_at_close(caller: &mut Caller<'_>) {
     // The filter is inherited, and forbids new privileges, which no program has otherwise.
     let ask = [libc::PR_GET_NO_NEW_PRIVS as u64, 0, 0, 0, 0];
     let pid = caller.thread().pid;

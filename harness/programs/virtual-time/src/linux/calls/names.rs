@@ -64,7 +64,7 @@ impl Name {
 }
 
 /// An `open` whose flags include `O_CREAT` or `O_TRUNC`.
-pub fn create_or_empty(caller: &mut Caller<'_>, call: Open, flags: i32) -> Outcome {
+pub(crate) fn create_or_empty(caller: &mut Caller<'_>, call: Open, flags: i32) -> Outcome {
     match open(caller.reach(call.folder, &call.path.0.path()?, true), PLACE, Mode::empty()) {
         Ok(file) if flags & libc::O_TRUNC != 0 && kind(&fstat(&file)?) == FileType::RegularFile => {
             resize(caller, call, &file, 0)

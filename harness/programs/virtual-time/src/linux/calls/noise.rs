@@ -10,7 +10,7 @@ use super::table::{ReadAt, Splice};
 use super::{Caller, Outcome, Step, proc, transfer};
 use crate::linux::memory::Buffers;
 
-pub fn is_random(stat: &Stat) -> bool {
+pub(crate) fn is_random(stat: &Stat) -> bool {
     let device = (major(stat.st_rdev), minor(stat.st_rdev));
     kind(stat) == FileType::CharacterDevice && matches!(device, (1, 8 | 9))
 }

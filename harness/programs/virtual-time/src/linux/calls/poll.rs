@@ -71,7 +71,7 @@ pub struct Interest {
 }
 
 /// Source: the lines `tfd: 5 events: 19 data: 7f00 …` in proc_pid_fdinfo(5).
-pub fn interests_in(caller: &Caller<'_>, fd: Fd) -> Vec<Interest> {
+pub(crate) fn interests_in(caller: &Caller<'_>, fd: Fd) -> Vec<Interest> {
     let interest = |entry: fs::DirEntry| {
         let text = fs::read_to_string(entry.path()).ok()?;
         let mut lines = text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());

@@ -66,7 +66,7 @@ pub fn look_up(caller: &mut Caller<'_>, call: LookUp) -> Outcome {
 }
 
 /// Errors: `ENOENT` if the path leads to a file of the kernel that programs do not see.
-pub fn verify_shown(
+pub(crate) fn verify_shown(
     caller: &mut Caller<'_>,
     folder: Fd,
     path: arguments::Path,
@@ -162,7 +162,7 @@ pub fn locate(caller: &mut Caller<'_>, folder: Fd, path: &Path, follows: bool) -
 }
 
 /// Whether a path leads below one of the [`LIBRARIES`] or [`PACKAGES`], and not out again.
-pub fn is_in_library(path: &Path) -> bool {
+pub(crate) fn is_in_library(path: &Path) -> bool {
     let Some(path) = path.to_str().filter(|path| path.starts_with('/')) else { return false };
     let is_of_package =
         || PACKAGES.iter().any(|folder| path.contains(folder)) && !path.starts_with("/proc/");

@@ -65,7 +65,7 @@ impl Caller<'_> {
 }
 
 /// Reads a set of signals; `None` for a null pointer.
-pub fn read_set(at: Pointer) -> Result<Option<u64>> {
+pub(crate) fn read_set(at: Pointer) -> Result<Option<u64>> {
     (!at.is_null()).then(|| at.word()).transpose()
 }
 
@@ -111,7 +111,7 @@ pub fn suspend(caller: &mut Caller<'_>, call: AwaitSignal) -> Outcome {
     Ok(if caller.is_interrupted(mask) { Step::Kernel } else { Step::Wait })
 }
 
-pub fn await_one_of(caller: &mut Caller<'_>, call: AwaitSignal) -> Outcome {
+pub(crate) fn await_one_of(caller: &mut Caller<'_>, call: AwaitSignal) -> Outcome {
     let pending = Signals::look_up(caller.thread()).pending;
     if pending & call.set.word()? != 0 || caller.is_interrupted(None) {
         return Ok(Step::Kernel);
@@ -119,7 +119,7 @@ pub fn await_one_of(caller: &mut Caller<'_>, call: AwaitSignal) -> Outcome {
     if caller.time_left_of(|| call.timeout.ns())? == 0 { Err(Errno::AGAIN) } else { Ok(Step::Wait) }
 }
 
-pub fn create_file(caller: &mut Caller<'_>, call: SignalFile) -> Outcome {
+pub(crate) fn create_file(caller: &mut Caller<'_>, call: SignalFile) -> Outcome {
     let (set, result) = (call.set.word()?, caller.execute(call)?);
     let (fd, pid) = (Fd(result as i32), caller.thread().pid);
     if let Some(process) = caller.machine.threads.processes.get_mut(&pid).filter(|_| result >= 0) {

@@ -63,7 +63,7 @@ impl Caller<'_> {
 }
 
 /// Waits until a socket is ready, for its timeout, or for a signal. Source: signal(7).
-pub fn await_socket(caller: &mut Caller<'_>, file: OwnedFd, events: PollFlags) -> Outcome {
+pub(crate) fn await_socket(caller: &mut Caller<'_>, file: OwnedFd, events: PollFlags) -> Outcome {
     match await_file(caller, file, events)? {
         Step::Kernel if caller.wait().until.flatten().is_some() => Err(Errno::INTR),
         Step::Kernel => restart(caller),

@@ -104,7 +104,7 @@ impl FileStatus {
         !self.old_devices.contains(&device) && (changed.0 == 0 || changed >= self.start)
     }
 
-    pub fn is_of_this_run(&self, stat: &Stat) -> bool {
+    pub(crate) fn is_of_this_run(&self, stat: &Stat) -> bool {
         self.is_new(stat.st_dev, (stat.st_ctime as u64, stat.st_ctime_nsec))
     }
 

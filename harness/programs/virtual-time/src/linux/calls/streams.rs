@@ -192,7 +192,7 @@ impl Splice {
 }
 
 /// `sendfile` from a file, or `splice` from a pipe.
-pub fn splice_into(caller: &mut Caller<'_>, call: Splice, handle: Handle) -> Outcome {
+pub(crate) fn splice_into(caller: &mut Caller<'_>, call: Splice, handle: Handle) -> Outcome {
     let from = caller.file(call.from)?;
     let writing = Writing { length: call.count as usize, may_wait: true, signals: true };
     match (call.number, kind(&fstat(&from)?)) {
@@ -216,7 +216,7 @@ pub fn splice_into(caller: &mut Caller<'_>, call: Splice, handle: Handle) -> Out
 }
 
 /// `splice` or `sendfile` into a pipe.
-pub fn splice_from(caller: &mut Caller<'_>, call: Splice, handle: Handle) -> Outcome {
+pub(crate) fn splice_from(caller: &mut Caller<'_>, call: Splice, handle: Handle) -> Outcome {
     let (pipe, now, mut done) = (caller.file(call.to)?, caller.machine.now, 0);
     if kind(&fstat(&pipe)?) != FileType::Fifo {
         return Err(Errno::INVAL);

@@ -27,7 +27,7 @@ use crate::linux::stacks::Passing;
 /// A power failure waits for a sync at most this long.
 const PATIENCE_NS: u64 = 40 * MILLISECOND;
 
-pub fn sync_one(caller: &mut Caller<'_>, call: SyncFiles) -> Outcome {
+pub(crate) fn sync_one(caller: &mut Caller<'_>, call: SyncFiles) -> Outcome {
     if caller.wait().sync.is_none() {
         let stat = caller.stat(call.fd)?;
         if !matches!(kind(&stat), FileType::RegularFile | FileType::Directory) {
@@ -75,7 +75,7 @@ pub fn sync_all(caller: &mut Caller<'_>, call: SyncFiles) -> Outcome {
 }
 
 /// `msync` with `MS_SYNC` is `fdatasync` for the mapped bytes, also those that `write` has changed.
-pub fn sync_memory(caller: &mut Caller<'_>, call: SyncFiles) -> Outcome {
+pub(crate) fn sync_memory(caller: &mut Caller<'_>, call: SyncFiles) -> Outcome {
     if caller.wait().sync.is_none() {
         let (start, end) = (call.at.address, call.at.address.saturating_add(call.length));
         let mut mapped = shared_mappings(caller.tid);
@@ -110,7 +110,12 @@ pub fn evict(caller: &mut Caller<'_>, Advise { fd, offset, length, .. }: Advise)
 }
 
 /// Begins the sync of a write with `O_DSYNC` or `O_SYNC`.
-pub fn begin_for_write(caller: &mut Caller<'_>, stat: &Stat, bytes: Range<u64>, flags: OFlags) {
+pub(crate) fn begin_for_write(
+    caller: &mut Caller<'_>,
+    stat: &Stat,
+    bytes: Range<u64>,
+    flags: OFlags,
+) {
     let is_data_only = flags.bits() as i32 & libc::O_SYNC != libc::O_SYNC;
     begin_for_file(caller, stat, bytes, is_data_only);
 }
@@ -138,7 +143,7 @@ fn begin(caller: &mut Caller<'_>, scopes: Vec<Scope>) {
 }
 
 /// Waits until the thread's sync has ended. The result is the number of bytes that it has written.
-pub fn await_end(caller: &mut Caller<'_>, fd: Option<Fd>) -> Outcome {
+pub(crate) fn await_end(caller: &mut Caller<'_>, fd: Option<Fd>) -> Outcome {
     if caller.time_left(|_| Ok(None))? > 0 {
         return Ok(Step::Wait);
     }
@@ -152,7 +157,7 @@ pub fn await_end(caller: &mut Caller<'_>, fd: Option<Fd>) -> Outcome {
 }
 
 /// Ends the thread's sync, which goes through this descriptor.
-pub fn end_at_once(caller: &mut Caller<'_>, fd: Option<Fd>) -> Result<()> {
+pub(crate) fn end_at_once(caller: &mut Caller<'_>, fd: Option<Fd>) -> Result<()> {
     let (sync, process) = (caller.wait().sync.clone().expect("it has begun"), caller.thread().pid);
     let descriptor =
         |(fd, inode): (Fd, u64)| Descriptor { process: process.0, number: fd.0, inode };

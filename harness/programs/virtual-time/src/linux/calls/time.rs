@@ -11,7 +11,7 @@ use crate::linux::host::Clock;
 
 /// The shortest sleep of a program, as with a kernel that ticks 250 times a second. The runtime of
 /// Go looks after its threads every 20 µs, which would be half of all system calls.
-pub const SLEEP_NS_MIN: u64 = 4 * MILLISECOND;
+pub(crate) const SLEEP_NS_MIN: u64 = 4 * MILLISECOND;
 /// How long a thread waits that gives way to others.
 const YIELD_NS: u64 = 10 * MICROSECOND;
 
@@ -32,7 +32,7 @@ pub fn read_clock(
     }
 }
 
-pub fn refuse_to_set(_: &mut Caller<'_>, _: ReadClock) -> Outcome {
+pub(crate) fn refuse_to_set(_: &mut Caller<'_>, _: ReadClock) -> Outcome {
     Err(Errno::PERM)
 }
 
@@ -62,7 +62,7 @@ pub fn sleep(caller: &mut Caller<'_>, Sleep { clock, flags, time, rest, .. }: Sl
     Err(Errno::INTR)
 }
 
-pub fn give_way(caller: &mut Caller<'_>, _: Sleep) -> Outcome {
+pub(crate) fn give_way(caller: &mut Caller<'_>, _: Sleep) -> Outcome {
     let ns = if caller.is_wrack() { 0 } else { YIELD_NS };
     if caller.time_left_of(|| Ok(Some(ns)))? == 0 { DONE } else { Ok(Step::Wait) }
 }

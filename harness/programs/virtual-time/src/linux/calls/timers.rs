@@ -71,7 +71,7 @@ impl Timer {
 
 impl Timers {
     /// The descriptors that stand for those of `timerfd_create`, for snapshots.
-    pub fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
+    pub(crate) fn descriptors_mut(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
         self.0.iter_mut().filter_map(|timer| match &mut timer.action {
             Action::Count(file) => Some(file),
             Action::Nothing | Action::Signal(_) => None,
@@ -107,12 +107,12 @@ impl Timers {
         }
     }
 
-    pub fn end_process(&mut self, pid: Tid) {
+    pub(crate) fn end_process(&mut self, pid: Tid) {
         self.0.retain(|timer| timer.pid != pid);
     }
 
     /// Only the interval timers are left when a process replaces its program.
-    pub fn end_program(&mut self, pid: Tid) {
+    pub(crate) fn end_program(&mut self, pid: Tid) {
         self.0.retain(|timer| timer.pid != pid || matches!(timer.name, Name::Interval(_)));
     }
 }
@@ -209,13 +209,13 @@ pub fn alarm(caller: &mut Caller<'_>, call: IntervalTimer) -> Outcome {
     Ok(Step::Return(left_ns.div_ceil(SECOND) as i64))
 }
 
-pub fn exchange_interval(caller: &mut Caller<'_>, call: IntervalTimer) -> Outcome {
+pub(crate) fn exchange_interval(caller: &mut Caller<'_>, call: IntervalTimer) -> Outcome {
     let IntervalTimer { which, new, old, .. } = call;
     let place = interval_timer(caller, which)?;
     swap(caller, place, Exchange { new, old, unit_ns: MICROSECOND, is_absolute: false })
 }
 
-pub fn create_file(caller: &mut Caller<'_>, call: CreateTimer) -> Outcome {
+pub(crate) fn create_file(caller: &mut Caller<'_>, call: CreateTimer) -> Outcome {
     let result = caller.execute_raw(Sysno::eventfd2, &[0, call.flags.into()])?;
     let fd = Fd(result as i32);
     if let Ok(file) = caller.file(fd) {
@@ -264,7 +264,7 @@ pub fn exchange(caller: &mut Caller<'_>, call: UseTimer) -> Outcome {
     swap(caller, place, call.exchange())
 }
 
-pub fn exchange_file(caller: &mut Caller<'_>, call: UseTimer) -> Outcome {
+pub(crate) fn exchange_file(caller: &mut Caller<'_>, call: UseTimer) -> Outcome {
     let place = find(caller, Name::File(call.fd))
         .inspect_err(|_| caller.note_unmodelled("sets a timer through a copy of its descriptor"))?;
     if let Action::Count(file) = &caller.machine.timers.0[place].action

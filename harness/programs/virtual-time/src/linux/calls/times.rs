@@ -40,17 +40,17 @@ fn changing<'a>(caller: &'a mut Caller<'_>, stat: &Stat) -> &'a mut Times {
     times
 }
 
-pub fn note_status(caller: &mut Caller<'_>, stat: &Stat) {
+pub(crate) fn note_status(caller: &mut Caller<'_>, stat: &Stat) {
     changing(caller, stat);
 }
 
 /// Notes a change of the bytes of a file, or of the names in a folder.
-pub fn note_change(caller: &mut Caller<'_>, stat: &Stat) {
+pub(crate) fn note_change(caller: &mut Caller<'_>, stat: &Stat) {
     let times = changing(caller, stat);
     times.modified = times.changed;
 }
 
-pub fn note_creation(caller: &mut Caller<'_>, stat: &Stat) {
+pub(crate) fn note_creation(caller: &mut Caller<'_>, stat: &Stat) {
     let times = changing(caller, stat);
     *times = Times::all(times.changed);
 }
@@ -61,7 +61,7 @@ fn execute(caller: &mut Caller<'_>, call: Touch) -> Result<(i64, Option<Stat>)> 
     caller.execute(call).map(|result| (result, before.filter(|_| result == 0)))
 }
 
-pub fn change_status(caller: &mut Caller<'_>, call: Touch) -> Outcome {
+pub(crate) fn change_status(caller: &mut Caller<'_>, call: Touch) -> Outcome {
     let (result, stat) = execute(caller, call)?;
     stat.inspect(|stat| note_status(caller, stat));
     Ok(Step::Return(result))

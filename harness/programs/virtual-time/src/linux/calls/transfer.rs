@@ -24,7 +24,7 @@ use crate::linux::memory::{Buffers, Pointer};
 use crate::linux::net::Handle;
 
 /// A writable pipe takes this many bytes without waiting, and a writable socket that many.
-pub const PIPE_BYTES: usize = libc::PIPE_BUF;
+pub(crate) const PIPE_BYTES: usize = libc::PIPE_BUF;
 const SOCKET_BYTES: usize = 32 << 10;
 
 /// What a call reads or writes.
@@ -95,7 +95,7 @@ impl Transfer {
 }
 
 impl Message {
-    pub fn put_sender(&self, address: &[u8]) -> Result<()> {
+    pub(crate) fn put_sender(&self, address: &[u8]) -> Result<()> {
         put_address(self.address, self.length_at, address)
     }
 
@@ -116,7 +116,7 @@ pub fn blocks(file: &OwnedFd) -> bool {
 }
 
 /// Waits until a descriptor is ready, or for the timeout of its socket.
-pub fn await_file(caller: &mut Caller<'_>, file: OwnedFd, events: PollFlags) -> Outcome {
+pub(crate) fn await_file(caller: &mut Caller<'_>, file: OwnedFd, events: PollFlags) -> Outcome {
     let which = if events == PollFlags::IN { Timeout::Recv } else { Timeout::Send };
     let timeout = || sockopt::socket_timeout(&file, which).ok().flatten();
     if caller.time_left_of(|| Ok(timeout().map(|span| span.as_nanos() as u64)))? == 0 {

@@ -17,7 +17,7 @@ use crate::linux::thread::Threads;
 /// The unit of `times`, and of times in `/proc`.
 pub const TICK_NS: u64 = 10 * MILLISECOND;
 /// What each process seems to have in memory. The true amount differs from run to run.
-pub const RESIDENT_KIB: u64 = 16 << 10;
+pub(crate) const RESIDENT_KIB: u64 = 16 << 10;
 /// A negative clock is the complement of an id, followed by three bits. This one marks a thread.
 const OF_THREAD: i32 = 4;
 
@@ -51,7 +51,7 @@ impl Meter {
 }
 
 /// Writes a `rusage`.
-pub fn put_usage(at: Pointer, used_ns: u64) -> Result<()> {
+pub(crate) fn put_usage(at: Pointer, used_ns: u64) -> Result<()> {
     let mut words = [0; size_of::<libc::rusage>() / 8];
     words[offset_of!(libc::rusage, ru_maxrss) / 8] = if used_ns == 0 { 0 } else { RESIDENT_KIB };
     at.put_words(&words).and(at.put_span(used_ns, MICROSECOND))

@@ -20,7 +20,7 @@ const NAMES_MAX: usize = 5;
 
 impl Machine {
     /// A thread has got `SIGTRAP`. Returns the signal that it gets in its place, or 0.
-    pub fn try_trap_at_function(&mut self, tid: Tid) -> io::Result<i32> {
+    pub(crate) fn try_trap_at_function(&mut self, tid: Tid) -> io::Result<i32> {
         let (registers, pid) = (tid.registers()?, self.threads[tid].pid);
         let rip = registers.rip.wrapping_sub(1);
         let site = self.coverage.site_at([pid, tid], rip).filter(|(_, site)| site.is_failpoint);

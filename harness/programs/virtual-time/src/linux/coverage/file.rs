@@ -107,7 +107,7 @@ impl File {
 
     /// What a process adds to the addresses of the file. The first page of a mapping can begin
     /// before its segment.
-    pub fn bias_in(&self, mapping: &Mapping) -> Option<u64> {
+    pub(crate) fn bias_in(&self, mapping: &Mapping) -> Option<u64> {
         let (image, length) =
             (self.image.as_ref()?, mapping.addresses.end - mapping.addresses.start);
         let address = image.address_of_code(mapping.offset..mapping.offset + length)?;
@@ -134,7 +134,7 @@ impl File {
         }
     }
 
-    pub fn site_at(&self, address: u64) -> Option<Site> {
+    pub(crate) fn site_at(&self, address: u64) -> Option<Site> {
         let function = self.own_functions().binary_search_by_key(&address, |it| it.entry).ok();
         let is_of_loader = self.for_debuggers == Some(address);
         let is_failpoint = self.failpoints.contains_key(&address) && !is_of_loader;
@@ -148,7 +148,7 @@ impl File {
         (function.is_some() || is_failpoint || is_of_loader).then_some(site)
     }
 
-    pub fn note_entry(&mut self, site: Site) {
+    pub(crate) fn note_entry(&mut self, site: Site) {
         let Some(function) = site.function else { return };
         if !std::mem::replace(&mut self.is_entered[function], true) && !site.is_failpoint {
             self.spent.push(site);

@@ -38,7 +38,7 @@ impl Role {
     }
 
     /// That of a library in a thread whose program has this role.
-    pub fn of_library(self, tid: Tid, path: &str, program: &str) -> Self {
+    pub(crate) fn of_library(self, tid: Tid, path: &str, program: &str) -> Self {
         match (self, Self::of_program(path)) {
             (_, Self::Loader) => Self::Loader,
             (Self::Interpreter | Self::Shell, _) => Self::OtherLibrary,

@@ -35,7 +35,7 @@ fn word_at(memory: &File, address: u64) -> Option<[u8; 8]> {
 
 /// Replaces the supervisor's own breakpoints in what was read at an address by the bytes of their files. gdb would take
 /// them for instructions of the program.
-pub fn hide_others(tid: Tid, start: u64, bytes: &mut [u8]) {
+pub(crate) fn hide_others(tid: Tid, start: u64, bytes: &mut [u8]) {
     if !bytes.contains(&INT3) {
         return;
     }
@@ -63,7 +63,7 @@ impl Breakpoints {
     }
 
     /// Writes all but one into the memory of a thread.
-    pub fn plant(&self, tid: Tid, except: Option<u64>) -> io::Result<Planted> {
+    pub(crate) fn plant(&self, tid: Tid, except: Option<u64>) -> io::Result<Planted> {
         let memory = memory_of(tid)?;
         let plant = |(&address, known): (&u64, &[u8; 8])| {
             let word = word_at(&memory, address).filter(|_| Some(address) != except)?;

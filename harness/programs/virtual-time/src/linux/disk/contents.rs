@@ -169,7 +169,7 @@ impl Contents {
         self.pages.is_empty() && self.steps.is_empty()
     }
 
-    pub fn has_dropped_pages(&self) -> bool {
+    pub(crate) fn has_dropped_pages(&self) -> bool {
         self.pages.values().any(|page| page.is_dropped)
     }
 
@@ -249,7 +249,7 @@ impl Contents {
         }
     }
 
-    pub fn record_store(&mut self, at: Moment, start: u64, replaced: Vec<u8>) {
+    pub(crate) fn record_store(&mut self, at: Moment, start: u64, replaced: Vec<u8>) {
         self.push(Change { at, bytes: start..start + PAGE, replaced, source: Source::Store });
     }
 
@@ -312,7 +312,7 @@ impl Contents {
     }
 
     /// Marks the pages clean that have not changed since a tick.
-    pub fn drop_pages(&mut self, bytes: Range<u64>, tick: u64) {
+    pub(crate) fn drop_pages(&mut self, bytes: Range<u64>, tick: u64) {
         self.visit(&bytes, |page| {
             page.is_dropped |= page.changes.iter().all(|change| change.at.tick <= tick);
         });

@@ -70,21 +70,21 @@ impl Disk {
     }
 
     /// Notes a change of the bytes or the length of a file, unless that is on the disk.
-    pub fn write_elsewhere(&mut self, file: &OwnedFd, stat: &Stat) {
+    pub(crate) fn write_elsewhere(&mut self, file: &OwnedFd, stat: &Stat) {
         if self.is_elsewhere(stat) && self.began_ns.is_some() {
             self.elsewhere.write(file, stat, self.now.next().tick);
         }
     }
 
     /// The same for a writable mapping.
-    pub fn map_elsewhere(&mut self, file: &OwnedFd, stat: &Stat) {
+    pub(crate) fn map_elsewhere(&mut self, file: &OwnedFd, stat: &Stat) {
         if self.is_elsewhere(stat) {
             self.elsewhere.write(file, stat, MAPPED);
         }
     }
 
     /// The same for a name in a folder. Sockets and pipes have no data, nor have new folders.
-    pub fn name_elsewhere(
+    pub(crate) fn name_elsewhere(
         &mut self,
         (folder, stat): (&OwnedFd, &Stat),
         name: &OsStr,
@@ -138,7 +138,7 @@ impl Elsewhere {
         self.names.retain(|_, it| it.tick > tick);
     }
 
-    pub fn into_spared(self) -> impl Iterator<Item = Spared> {
+    pub(crate) fn into_spared(self) -> impl Iterator<Item = Spared> {
         let of_contents = |file, path| Spared { file, name: OsString::new(), path };
         let mut all = Vec::new();
         for ((folder, name), Named { path, present, is_bare, .. }) in self.names {

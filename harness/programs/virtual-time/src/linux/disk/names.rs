@@ -95,7 +95,7 @@ impl Journal {
     }
 
     /// The first change of each name. Its `before` is what the disk has.
-    pub fn first_entries(&self) -> Vec<&Entry> {
+    pub(crate) fn first_entries(&self) -> Vec<&Entry> {
         let mut names = BTreeSet::new();
         self.entries().filter(|entry| names.insert((entry.folder, &entry.name))).collect()
     }

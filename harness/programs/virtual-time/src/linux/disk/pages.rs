@@ -18,11 +18,11 @@ const CHUNK: u64 = 64 * PAGE;
 /// the end of a piece.
 pub type Pieces = BTreeMap<u64, Vec<u8>>;
 
-pub fn start_of_page(offset: u64) -> u64 {
+pub(crate) fn start_of_page(offset: u64) -> u64 {
     offset - offset % PAGE
 }
 
-pub fn whole_pages(bytes: Range<u64>) -> Range<u64> {
+pub(crate) fn whole_pages(bytes: Range<u64>) -> Range<u64> {
     start_of_page(bytes.start)..bytes.end.min(WHOLE.end).next_multiple_of(PAGE)
 }
 
@@ -65,7 +65,7 @@ fn extents(file: &File, bytes: Range<u64>) -> io::Result<Vec<Range<u64>>> {
 }
 
 /// As [`read`], with an empty piece for zeros that are no hole.
-pub fn read_allocated(file: impl AsFd, bytes: Range<u64>) -> io::Result<Pieces> {
+pub(crate) fn read_allocated(file: impl AsFd, bytes: Range<u64>) -> io::Result<Pieces> {
     let mut pieces = read(&file, bytes.clone())?;
     let starts = split(bytes, PAGE).map(|piece| piece.start);
     let zeros = Vec::from_iter(starts.filter(|start| !pieces.contains_key(start)));
@@ -109,12 +109,12 @@ impl Shadow {
         shadow.refresh(WHOLE).map(|_| shadow)
     }
 
-    pub fn was_hole(&self, offset: u64) -> bool {
+    pub(crate) fn was_hole(&self, offset: u64) -> bool {
         !self.allocated.iter().any(|extent| extent.contains(&offset))
     }
 
     /// The descriptor of the file, for snapshots.
-    pub fn descriptor_mut(&mut self) -> &mut OwnedFd {
+    pub(crate) fn descriptor_mut(&mut self) -> &mut OwnedFd {
         &mut self.file
     }
 

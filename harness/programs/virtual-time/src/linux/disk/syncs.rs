@@ -76,7 +76,7 @@ impl Sync {
         self.outcome == SyncOutcome::Failing
     }
 
-    pub fn inodes(&self) -> impl Iterator<Item = Inode> {
+    pub(crate) fn inodes(&self) -> impl Iterator<Item = Inode> {
         self.scopes.iter().filter_map(|(scope, _)| match scope {
             Scope::File { inode, .. } => Some(*inode),
             Scope::Disk | Scope::Elsewhere(_) => None,
@@ -84,13 +84,13 @@ impl Sync {
     }
 
     /// For `sync`, which has no way to report an error.
-    pub fn without_failure(self) -> Self {
+    pub(crate) fn without_failure(self) -> Self {
         Self { outcome: if self.is_failing() { SyncOutcome::Honest } else { self.outcome }, ..self }
     }
 }
 
 impl Disk {
-    pub fn set_trouble(&mut self, fault: FaultHandle, trouble: Option<DiskFault>) {
+    pub(crate) fn set_trouble(&mut self, fault: FaultHandle, trouble: Option<DiskFault>) {
         self.syncs.troubles.remove(&fault);
         self.syncs.troubles.extend(trouble.map(|trouble| (fault, trouble)));
         if let Some(mount) = self.mount.as_ref().filter(|_| self.limits().next().is_some()) {
@@ -174,7 +174,7 @@ impl Disk {
     }
 
     /// Linux reports a failure once through each description that was open.
-    pub fn owe_error(&mut self, descriptors: impl IntoIterator<Item = Descriptor>) {
+    pub(crate) fn owe_error(&mut self, descriptors: impl IntoIterator<Item = Descriptor>) {
         self.syncs.unreported.extend(descriptors);
     }
 

@@ -45,17 +45,17 @@ impl Watches {
         self.all.is_empty()
     }
 
-    pub fn may_concern(&self, path: &Path) -> bool {
+    pub(crate) fn may_concern(&self, path: &Path) -> bool {
         path.iter().any(|name| self.names.contains(name))
     }
 
     /// Nothing is left of the contents of a file.
-    pub fn note_replaced(&mut self, file: FileId) {
+    pub(crate) fn note_replaced(&mut self, file: FileId) {
         self.all.remove(&(file, PathBuf::new()));
     }
 
     /// A name has changed. If a program has `created` it anew, it may yet look for lost data there.
-    pub fn note_name(&mut self, folder: FileId, name: &OsStr, created: Option<FileId>) {
+    pub(crate) fn note_name(&mut self, folder: FileId, name: &OsStr, created: Option<FileId>) {
         // It can have the inode of a removed file.
         created.into_iter().for_each(|file| self.note_replaced(file));
         let paths = self.below(folder, name.as_ref()).map(|(path, _)| path.to_owned());

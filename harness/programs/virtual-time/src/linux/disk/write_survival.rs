@@ -50,7 +50,7 @@ impl<'a> WriteSurvival<'a> {
     }
 
     /// How many survive of the changes of a page.
-    pub fn kept_of_page(&mut self, ticks: impl IntoIterator<Item = u64>) -> usize {
+    pub(crate) fn kept_of_page(&mut self, ticks: impl IntoIterator<Item = u64>) -> usize {
         if matches!(self.survivors, Survivors::Metadata(_)) { 0 } else { self.kept(ticks) }
     }
 

@@ -13,7 +13,7 @@ use crate::linux::memory::word;
 pub type Name = (i32, i32);
 
 /// `rmem_max` and `wmem_max`.
-pub const BUFFER_MAX: i32 = 212_992;
+pub(crate) const BUFFER_MAX: i32 = 212_992;
 /// Options that `libc` lacks.
 const IP_LOCAL_PORT_RANGE: i32 = 51;
 const SO_TIMESTAMPING_NEW: i32 = 65;
@@ -231,7 +231,7 @@ impl Options {
         self.number(name) != 0
     }
 
-    pub fn linger_seconds(&self) -> Option<u32> {
+    pub(crate) fn linger_seconds(&self) -> Option<u32> {
         let name = (SOL_SOCKET, libc::SO_LINGER);
         self.is_on(name).then(|| (word(&self.0[&name]) >> 32) as u32)
     }

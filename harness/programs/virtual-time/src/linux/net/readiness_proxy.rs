@@ -42,18 +42,18 @@ impl ReadinessProxy {
     }
 
     /// The supervisor's end, for snapshots.
-    pub fn descriptor_mut(&mut self) -> &mut OwnedFd {
+    pub(crate) fn descriptor_mut(&mut self) -> &mut OwnedFd {
         &mut self.own
     }
 
     /// Prepares the program's end, once it is connected.
-    pub fn arm_error(file: &OwnedFd) -> Result<()> {
+    pub(crate) fn arm_error(file: &OwnedFd) -> Result<()> {
         // The kernel doubles it.
         sockopt::set_socket_send_buffer_size(file, 2 * FILLER_BYTES)?;
         send(file, &[0], QUIETLY).map(drop)
     }
 
-    pub fn signal_readable(&mut self) {
+    pub(crate) fn signal_readable(&mut self) {
         if self.tokens < TOKENS_MAX && self.hung_up.is_empty() {
             self.tokens += send(&self.own, &[0], QUIETLY).unwrap_or(0);
         }
@@ -102,7 +102,7 @@ impl ReadinessProxy {
 
     /// Whether a hang-up of its own end is the supervisor's doing. A token then stays unread, so the
     /// program's `close` adds an error to it.
-    pub fn has_hung_up(&self) -> bool {
+    pub(crate) fn has_hung_up(&self) -> bool {
         self.hung_up.contains(PollFlags::HUP)
     }
 

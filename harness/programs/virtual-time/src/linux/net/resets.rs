@@ -22,7 +22,13 @@ struct ActiveFault {
 
 impl Net {
     /// Adds a host to the targets of a fault. Without a share, ends the fault.
-    pub fn set_resets(&mut self, fault: FaultHandle, host: usize, share: Option<u32>, now: u64) {
+    pub(crate) fn set_resets(
+        &mut self,
+        fault: FaultHandle,
+        host: usize,
+        share: Option<u32>,
+        now: u64,
+    ) {
         let Some(per_million) = share else {
             self.resets.0.remove(&fault);
             return;

@@ -114,7 +114,7 @@ impl Net {
         std::path::Path::new(path).starts_with(&self.folder)
     }
 
-    pub fn socket_of(&self, stat: &Stat) -> Option<SocketId> {
+    pub(crate) fn socket_of(&self, stat: &Stat) -> Option<SocketId> {
         let is_socket = FileType::from_raw_mode(stat.st_mode) == FileType::Socket;
         is_socket.then(|| self.by_inode.get(&stat.st_ino).copied()).flatten()
     }
@@ -146,7 +146,7 @@ impl Net {
     }
 
     /// Errors: the error of the socket, which is then forgotten.
-    pub fn take_error(&mut self, handle: &Handle) -> Result<()> {
+    pub(crate) fn take_error(&mut self, handle: &Handle) -> Result<()> {
         let Some(error) = self[handle.id].error.take() else { return Ok(()) };
         if self[handle.id].kind.is_datagram {
             self.renew_fuse(handle);
@@ -157,7 +157,12 @@ impl Net {
         Err(error)
     }
 
-    pub fn set_option(&mut self, handle: &Handle, option: Setting<'_>, now: u64) -> Result<()> {
+    pub(crate) fn set_option(
+        &mut self,
+        handle: &Handle,
+        option: Setting<'_>,
+        now: u64,
+    ) -> Result<()> {
         let (Setting { name, shape, bytes }, socket) = (option, &mut self[handle.id]);
         if name == (libc::IPPROTO_IPV6, libc::IPV6_V6ONLY) && socket.local.is_some() {
             return Err(Errno::INVAL);

@@ -120,7 +120,7 @@ impl Net {
     }
 
     /// Whether the Unix socket with this inode stands for a socket of the network.
-    pub fn has_inode(&self, inode: u64) -> bool {
+    pub(crate) fn has_inode(&self, inode: u64) -> bool {
         self.by_inode.contains_key(&inode)
     }
 }

@@ -207,7 +207,7 @@ impl Net {
     }
 
     /// Closes the connections whose Unix sockets have lost their last descriptor.
-    pub fn notice_closes(&mut self, now: u64) {
+    pub(crate) fn notice_closes(&mut self, now: u64) {
         let mut events = Vec::new();
         while events.len() == events.capacity() {
             events.reserve(16);
@@ -229,7 +229,7 @@ impl Net {
     }
 
     /// Within a host, the next call already sees a `close`.
-    pub fn notice_closes_within(&mut self, host: usize, now: u64) {
+    pub(crate) fn notice_closes_within(&mut self, host: usize, now: u64) {
         if self.stations[host].talks_to_itself && !self.knows_closes {
             self.notice_closes(now);
         }
@@ -405,7 +405,7 @@ impl Net {
         }
     }
 
-    pub fn power_on(&mut self, host: usize) {
+    pub(crate) fn power_on(&mut self, host: usize) {
         self.stations[host].is_dark = false;
     }
 }

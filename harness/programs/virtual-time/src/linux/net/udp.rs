@@ -82,7 +82,12 @@ impl Net {
     }
 
     /// With `None`, the socket forgets its peer.
-    pub fn associate(&mut self, handle: &Handle, to: Option<SocketAddr>, now: u64) -> Result<()> {
+    pub(crate) fn associate(
+        &mut self,
+        handle: &Handle,
+        to: Option<SocketAddr>,
+        now: u64,
+    ) -> Result<()> {
         let id = handle.id;
         self[id].return_to_bound_address();
         if let Some(to) = to {
@@ -94,7 +99,11 @@ impl Net {
         Ok(())
     }
 
-    pub fn shut_mailbox(&mut self, Handle { id, file }: &Handle, how: Shutdown) -> Result<()> {
+    pub(crate) fn shut_mailbox(
+        &mut self,
+        Handle { id, file }: &Handle,
+        how: Shutdown,
+    ) -> Result<()> {
         self[*id].mailbox.is_shut_for_reading |= how != Shutdown::Write;
         self[*id].mailbox.is_shut_for_writing |= how != Shutdown::Read;
         rustix::net::shutdown(file, how)?;
@@ -219,7 +228,7 @@ impl Net {
         }
     }
 
-    pub fn take_datagram(&mut self, Handle { id, file }: &Handle) {
+    pub(crate) fn take_datagram(&mut self, Handle { id, file }: &Handle) {
         let Socket { mailbox, proxy, .. } = &mut self[*id];
         let taken = mailbox.arrived.pop_front();
         mailbox.used_bytes -= taken.map_or(0, |taken| OVERHEAD_BYTES + taken.bytes.len());
@@ -228,7 +237,7 @@ impl Net {
     }
 
     /// Takes the first entry of the queue of errors.
-    pub fn take_returned(&mut self, handle: &Handle) -> Option<Datagram> {
+    pub(crate) fn take_returned(&mut self, handle: &Handle) -> Option<Datagram> {
         let socket = &mut self[handle.id];
         let first = socket.mailbox.returned.pop_front()?;
         socket.error = socket.mailbox.returned.front().and(Some(Errno::CONNREFUSED));

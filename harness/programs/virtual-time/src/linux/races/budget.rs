@@ -3,12 +3,12 @@
 use wrack_history::duration::MILLISECOND;
 
 /// Estimates of real time, in microseconds. Measured times would not repeat.
-pub const TRAP_US: usize = 25;
-pub const WATCH_US: usize = 50;
-pub const STACK_US: usize = 30;
-pub const PAGE_US: usize = 15;
-pub const INSTRUCTION_US: usize = 1;
-pub const METHOD_US: usize = 2;
+pub(crate) const TRAP_US: usize = 25;
+pub(crate) const WATCH_US: usize = 50;
+pub(crate) const STACK_US: usize = 30;
+pub(crate) const PAGE_US: usize = 15;
+pub(crate) const INSTRUCTION_US: usize = 1;
+pub(crate) const METHOD_US: usize = 2;
 /// What surveys may spend at once, and for each system call of a member.
 const FIRST_US: usize = 60_000;
 const PER_CALL_US: usize = 20;
@@ -39,7 +39,7 @@ pub enum Task {
 }
 
 impl Work {
-    pub fn earn(&mut self) {
+    pub(crate) fn earn(&mut self) {
         self.earned_us += PER_CALL_US;
     }
 

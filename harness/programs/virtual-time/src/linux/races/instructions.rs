@@ -89,7 +89,7 @@ pub fn class(one: &Instruction) -> Option<Class> {
 }
 
 /// The address of its operand in memory.
-pub fn operand(one: &Instruction, registers: &Registers) -> Option<u64> {
+pub(crate) fn operand(one: &Instruction, registers: &Registers) -> Option<u64> {
     let position = (0..one.op_count()).find(|it| one.op_kind(*it) == OpKind::Memory)?;
     one.virtual_address(position, 0, |register, _, _| Some(register_value(registers, register)))
 }

@@ -10,7 +10,7 @@ use wrack_sim::chance::Stream;
 use wrack_tracee::Watch;
 
 /// The most bytes of a [`Location`].
-pub const ORIGINAL_BYTES: usize = 12;
+pub(crate) const ORIGINAL_BYTES: usize = 12;
 /// A class has its full weight from this many sites on.
 const SITES_FULL: usize = 4;
 /// The program's own code has this many times the weight of its libraries.
@@ -86,7 +86,7 @@ impl Sites {
     }
 
     /// A breakpoint was hit after so many system calls. That is infrequent if it is over four times the geometric mean.
-    pub fn note_wait(&mut self, location: Location, calls: u64) {
+    pub(crate) fn note_wait(&mut self, location: Location, calls: u64) {
         let wait = u64::from((calls + 1).ilog2());
         (self.hits, self.wait_sum) = (self.hits + 1, self.wait_sum + wait);
         if wait * self.hits > self.wait_sum + 2 * self.hits {

@@ -157,7 +157,7 @@ impl Visit<'_> {
 
 impl Machine {
     /// A thread has begun to wait. If it has stalled with the GIL, only now can others run Python, so it stalls as long again.
-    pub fn prolong_stall(&mut self, tid: Tid) {
+    pub(crate) fn prolong_stall(&mut self, tid: Tid) {
         let thread = &mut self.threads[tid];
         if let Some(Stalled {
             point: Point::Python, position, resumed_ns: Some(resumed_ns), ..

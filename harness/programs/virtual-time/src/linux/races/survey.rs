@@ -66,7 +66,7 @@ impl Function {
 }
 
 impl Survey {
-    pub fn add_file(&mut self, file: Loaded, bodies: Rc<[Body]>, chance: &mut Stream) {
+    pub(crate) fn add_file(&mut self, file: Loaded, bodies: Rc<[Body]>, chance: &mut Stream) {
         let own = || bodies.iter().filter(|body| body.is_own);
         if own().map(|body| body.code.len() as u64).sum::<u64>() <= SMALL_BYTES {
             own().for_each(|&body| self.enter(Function { file, body }, Tid::default()));
@@ -104,7 +104,7 @@ impl Survey {
     }
 
     /// A thread executes the function with this address, if there is one.
-    pub fn enter_at(&mut self, address: u64, tid: Tid) {
+    pub(crate) fn enter_at(&mut self, address: u64, tid: Tid) {
         self.function_at(address).into_iter().for_each(|function| self.enter(function, tid));
     }
 

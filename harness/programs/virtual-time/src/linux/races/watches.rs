@@ -33,7 +33,7 @@ impl Watches {
 
 impl Machine {
     /// A restore has made all threads anew.
-    pub fn forget_watches(&mut self) {
+    pub(crate) fn forget_watches(&mut self) {
         for tid in self.threads.matching(|_| true) {
             self.threads[tid].races.loaded = Loaded::default();
         }

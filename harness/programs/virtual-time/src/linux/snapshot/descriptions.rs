@@ -65,7 +65,7 @@ struct Pipe {
 
 impl Descriptions {
     /// Errors: a file that all runs share has changed while it had a name.
-    pub fn verify_unchanged(&self, has_changed: impl Fn(FileId) -> bool) -> io::Result<()> {
+    pub(crate) fn verify_unchanged(&self, has_changed: impl Fn(FileId) -> bool) -> io::Result<()> {
         for description in &self.all {
             if let Source::File(file, nameless) = &description.source
                 && has_changed(id_of(&at::fstat(file)?))
@@ -99,11 +99,11 @@ pub fn link_of(file: impl AsFd) -> PathBuf {
 }
 
 /// Opens the file of a descriptor once more.
-pub fn reopen(file: impl AsFd, flags: OFlags) -> io::Result<File> {
+pub(crate) fn reopen(file: impl AsFd, flags: OFlags) -> io::Result<File> {
     Ok(at::open(link_of(file), (flags - OFlags::NOFOLLOW) | OFlags::CLOEXEC, Mode::empty())?.into())
 }
 
-pub fn info_of(file: impl AsFd) -> io::Result<Text> {
+pub(crate) fn info_of(file: impl AsFd) -> io::Result<Text> {
     Text::read(format!("/proc/self/fdinfo/{}", file.as_fd().as_raw_fd()))
 }
 
@@ -112,6 +112,6 @@ pub fn id_of(stat: &Stat) -> FileId {
 }
 
 /// An absolute path, as it is opened below a root.
-pub fn below_root(path: &Path) -> PathBuf {
+pub(crate) fn below_root(path: &Path) -> PathBuf {
     Path::new(".").join(path.strip_prefix("/").unwrap_or(path))
 }

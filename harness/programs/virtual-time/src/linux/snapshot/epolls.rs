@@ -54,7 +54,7 @@ fn take_events(epoll: BorrowedFd<'_>, entries: usize) -> io::Result<Vec<u64>> {
 
 impl Epoll {
     /// Those that contain no other one come first.
-    pub fn save_all(survey: &Survey) -> io::Result<Vec<(Id, Self)>> {
+    pub(crate) fn save_all(survey: &Survey) -> io::Result<Vec<(Id, Self)>> {
         let mut all = Vec::new();
         for (id, found) in survey.all().filter(|(_, found)| found.is("anon_inode:[eventpoll]")) {
             let program = found.holder.as_ref().map_or("", |holder| &holder.program);
@@ -125,7 +125,7 @@ impl Epoll {
     }
 
     /// Lets a process add the entries for those of its signals that it `has` open. It has the `epoll` with this number.
-    pub fn add_signals(
+    pub(crate) fn add_signals(
         &self,
         process: &RemoteSyscalls<'_>,
         epoll: RawFd,

@@ -207,7 +207,7 @@ fn other_name(mapping: &Mapping, root: &Path) -> Option<PathBuf> {
 
 impl Mapped {
     /// Errors: after a restore, a mapping would show what other runs have stored, or no longer its file.
-    pub fn verify_restorable(&self, machine: &Machine, mounts: &Mounts) -> io::Result<()> {
+    pub(crate) fn verify_restorable(&self, machine: &Machine, mounts: &Mounts) -> io::Result<()> {
         if self.copies.keys().any(|id| mounts.path_of(*id).is_some()) {
             return refuse(
                 "a program has mapped a file that now has a name only in another folder",

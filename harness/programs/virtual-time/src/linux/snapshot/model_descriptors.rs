@@ -20,7 +20,7 @@ pub struct ModelDescriptors(BTreeMap<RawFd, Id>);
 
 impl ModelDescriptors {
     /// Errors: a model has a descriptor that it does not lend, so that runs would share its file.
-    pub fn verify_complete(machine: &mut Machine) -> io::Result<()> {
+    pub(crate) fn verify_complete(machine: &mut Machine) -> io::Result<()> {
         let mut known = machine.earlier_descriptors.clone();
         known.extend(descriptors_mut(machine).map(|file| file.as_raw_fd()));
         // A restore opens these anew.

@@ -73,7 +73,7 @@ fn namespace(process: impl std::fmt::Display, kind: &str) -> io::Result<std::pat
 
 impl Process {
     /// Returns the director, and the files of all mappings.
-    pub fn save_all(machine: &Machine, survey: &mut Survey) -> io::Result<(Self, Mapped)> {
+    pub(crate) fn save_all(machine: &Machine, survey: &mut Survey) -> io::Result<(Self, Mapped)> {
         let (mut open, mut parents) = (Open::new(), BTreeMap::new());
         for pid in machine.threads.matching(|thread| thread.tid == thread.pid) {
             let thread = &machine.threads[pid];

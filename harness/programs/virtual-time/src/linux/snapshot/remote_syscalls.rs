@@ -33,7 +33,7 @@ impl<'a> RemoteSyscalls<'a> {
     }
 
     /// Takes over a program before its first instruction. It has the file of the clock with this number.
-    pub fn after_exec(tid: Tid, clock: &'a Clock, file: u64) -> io::Result<Self> {
+    pub(crate) fn after_exec(tid: Tid, clock: &'a Clock, file: u64) -> io::Result<Self> {
         let remote = Self::new(tid, clock)?;
         let code = remote.registers.rip;
         tid.patch(code, word(&CODE)).and(tid.patch(code + 8, word(&CODE[8..])))?;
@@ -80,7 +80,7 @@ impl<'a> RemoteSyscalls<'a> {
         self.clock.lend(&[&CODE, bytes].concat()) + CODE.len() as u64
     }
 
-    pub fn lend_words(&self, words: &[u64]) -> u64 {
+    pub(crate) fn lend_words(&self, words: &[u64]) -> u64 {
         self.lend(&bytes_of(words))
     }
 
@@ -108,7 +108,7 @@ impl<'a> RemoteSyscalls<'a> {
     }
 
     /// Stops the thread in its own code, with these registers. It must leave the current call, which would swallow a single step.
-    pub fn release_in_loop(self, own: Registers) -> io::Result<()> {
+    pub(crate) fn release_in_loop(self, own: Registers) -> io::Result<()> {
         self.tid.set_registers(&Registers { orig_rax: SKIPPED, ..own })?;
         self.tid.interrupt()?;
         self.tid.resume(Resume::With(0))?;
@@ -131,14 +131,14 @@ impl<'a> IdSource<'a> {
         Self { host: Some((first, last_id_file)) }
     }
 
-    pub fn set_last_id(&self, id: u64) -> io::Result<()> {
+    pub(crate) fn set_last_id(&self, id: u64) -> io::Result<()> {
         let Some((host, file)) = self.host else { return Ok(()) };
         let text = id.to_string();
         host.call(Sysno::pwrite64, &[file, host.lend(text.as_bytes()), text.len() as u64]).map(drop)
     }
 
     /// Creates a thread or a process with these ids.
-    pub fn clone_as(
+    pub(crate) fn clone_as(
         &self,
         parent: &RemoteSyscalls<'a>,
         ids: Ids,

@@ -71,7 +71,7 @@ impl Tree {
     }
 
     /// Saves the folder in which an overlay stores its changes.
-    pub fn save_layer(root: OwnedFd, overlay: OwnedFd) -> io::Result<Self> {
+    pub(crate) fn save_layer(root: OwnedFd, overlay: OwnedFd) -> io::Result<Self> {
         let (foreign, is_disk, entries) = Default::default();
         Self { root, overlay: Some(overlay), foreign, is_disk, entries }.with_entries()
     }

@@ -92,7 +92,7 @@ impl<'a> Stepper<'a> {
         Ok(stepper)
     }
 
-    pub fn find_cycle(&mut self, steps: usize) -> io::Result<Found> {
+    pub(crate) fn find_cycle(&mut self, steps: usize) -> io::Result<Found> {
         let (vectors, mut moments) = (self.tid.vector_registers()?, vec![self.moment()]);
         let watch_hits = self.machine.races.watch_hits;
         while moments.len() <= steps && self.can_step() {
@@ -122,7 +122,7 @@ impl<'a> Stepper<'a> {
     }
 
     /// Advances the thread, which stays before an instruction that must not be stepped.
-    pub fn leave_breakpoint(&mut self, steps: usize) -> io::Result<Option<Status>> {
+    pub(crate) fn leave_breakpoint(&mut self, steps: usize) -> io::Result<Option<Status>> {
         let step = |done| (done == 0 || self.can_step()).then(|| self.step().transpose());
         (0..steps).map_while(step).flatten().next().transpose()
     }

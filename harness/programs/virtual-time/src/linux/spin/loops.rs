@@ -81,7 +81,7 @@ impl Machine {
     }
 
     /// A restore has made all threads anew, with empty debug registers.
-    pub fn forget_loop_breakpoints(&mut self) {
+    pub(crate) fn forget_loop_breakpoints(&mut self) {
         for tid in self.threads.matching(|_| true) {
             for breakpoint in &mut self.threads[tid].spin.breakpoints {
                 breakpoint.is_set = false;

@@ -55,7 +55,7 @@ impl CodeLocation {
 
 impl Machine {
     /// A failpoint stops a thread. What hits its member now, or while it is paused, hits it there.
-    pub fn note_trapped(&mut self, tid: Tid) {
+    pub(crate) fn note_trapped(&mut self, tid: Tid) {
         let thread = &self.threads[tid];
         let (host, is_calling) = (thread.host, thread.state == State::Calling);
         let location = match &thread.wait.passing {
@@ -70,7 +70,7 @@ impl Machine {
     }
 
     /// Notes where a member stands. Its threads must still exist.
-    pub fn note_hit(&mut self, host: usize, hit: Hit) {
+    pub(crate) fn note_hit(&mut self, host: usize, hit: Hit) {
         let lives = self.threads.alive().any(|thread| thread.host == host && !thread.is_wrack);
         let location = self.location(host);
         let member = self.unwinder.members.entry(host).or_default();
@@ -103,7 +103,7 @@ impl Machine {
     }
 
     /// A member continues, or starts again.
-    pub fn note_resumed(&mut self, host: usize) {
+    pub(crate) fn note_resumed(&mut self, host: usize) {
         let member = self.unwinder.members.entry(host).or_default();
         (member.trapped, member.hit) = (None, None);
     }

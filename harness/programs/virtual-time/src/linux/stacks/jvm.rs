@@ -33,7 +33,7 @@ pub enum Blob {
 
 impl Walk<'_> {
     /// Whether the process is a JVM.
-    pub fn has_jvm(&mut self) -> bool {
+    pub(crate) fn has_jvm(&mut self) -> bool {
         if self.space.jvm.get().is_none() {
             let Some(library) = self.space.library("libjvm.so", self.tid, self.modules) else {
                 return false;
@@ -45,7 +45,7 @@ impl Walk<'_> {
     }
 
     /// `current`: the register in which the interpreter has its bytecode, if the thread has stopped in this frame.
-    pub fn leave_java(&mut self, own: Pointers, current: Option<u64>) -> Option<Pointers> {
+    pub(crate) fn leave_java(&mut self, own: Pointers, current: Option<u64>) -> Option<Pointers> {
         let jvm = self.space.jvm.get().and_then(Clone::clone);
         let known = self.space.blobs.get(&own.ip).cloned();
         let blob = known.or_else(|| {

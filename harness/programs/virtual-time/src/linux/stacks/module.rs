@@ -35,13 +35,13 @@ pub struct Pointers {
 
 impl Pointers {
     /// Those of the caller, if the return address is at `slot`, and its frame pointer below that.
-    pub fn returning_by(slot: u64, reader: &mut Reader) -> Option<Self> {
+    pub(crate) fn returning_by(slot: u64, reader: &mut Reader) -> Option<Self> {
         let (ip, bp) = (reader.word(slot, 0)?, reader.word(slot.checked_sub(8)?, 0)?);
         Some(Self { ip, sp: slot + 8, bp })
     }
 
     /// Those of the caller, if the function keeps a frame pointer.
-    pub fn by_frame_pointer(self, reader: &mut Reader) -> Option<Self> {
+    pub(crate) fn by_frame_pointer(self, reader: &mut Reader) -> Option<Self> {
         Self::returning_by(self.bp.checked_add(8)?, reader)
     }
 }

@@ -38,7 +38,7 @@ pub struct PerfMap {
 
 impl PerfMap {
     /// The descriptor of the file, for snapshots.
-    pub fn descriptor_mut(&mut self) -> Option<&mut OwnedFd> {
+    pub(crate) fn descriptor_mut(&mut self) -> Option<&mut OwnedFd> {
         self.file.as_mut()?.as_mut()
     }
 
@@ -118,7 +118,7 @@ fn script(name: &str) -> Option<Script> {
 }
 
 impl Walk<'_> {
-    pub fn leave_javascript(&mut self, own: Pointers) -> Option<Pointers> {
+    pub(crate) fn leave_javascript(&mut self, own: Pointers) -> Option<Pointers> {
         let map = &mut self.space.perf_map;
         map.exists(self.tid).then_some(())?;
         if self.trace.sites.iter().all(|site| matches!(site, Site::Code { .. })) {

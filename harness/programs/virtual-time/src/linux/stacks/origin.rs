@@ -35,12 +35,12 @@ fn begins_with_any(text: &str, beginnings: &str) -> bool {
 }
 
 /// Whether the file with this name is a shell, or a program that its scripts use for files.
-pub fn is_tool(name: &str) -> bool {
+pub(crate) fn is_tool(name: &str) -> bool {
     is_among(TOOLS, name)
 }
 
 /// Of a file with machine code. Plugins belong to their program, and have names of their own.
-pub fn of_module(name: &str) -> Origin {
+pub(crate) fn of_module(name: &str) -> Origin {
     let stem = name.split(['.', '-']).next().unwrap_or(name);
     match name.contains(".so") {
         true if is_among(SYSTEM_LIBRARIES, stem) => Origin::Runtime,
@@ -77,7 +77,7 @@ pub fn of_python(file: &str) -> Origin {
     }
 }
 
-pub fn of_javascript(file: &str) -> Origin {
+pub(crate) fn of_javascript(file: &str) -> Origin {
     match file {
         _ if file.contains("/node_modules/") => Origin::Library,
         _ if file.is_empty() || file.starts_with("node:") => Origin::Runtime,
@@ -85,7 +85,7 @@ pub fn of_javascript(file: &str) -> Origin {
     }
 }
 
-pub fn of_java(class: &str) -> Origin {
+pub(crate) fn of_java(class: &str) -> Origin {
     match class {
         _ if begins_with_any(class, "java. javax. jdk. sun. com.sun. kotlin. scala.") => {
             Origin::Runtime

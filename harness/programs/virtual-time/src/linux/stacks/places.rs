@@ -71,7 +71,7 @@ impl Unwinder {
 impl Machine {
     /// The current call of a thread is about to do this. Returns whether a trap has stopped the
     /// thread; it gets past the place at its next try.
-    pub fn reach_place(&mut self, tid: Tid, act: Act) -> bool {
+    pub(crate) fn reach_place(&mut self, tid: Tid, act: Act) -> bool {
         let thread = &self.threads[tid];
         let is_of_member = !thread.is_wrack && self.net.is_member(thread.host);
         if !is_of_member || !self.has_begun() || thread.wait.passing.is_some() {
@@ -103,7 +103,7 @@ impl Machine {
     }
 
     /// The current call of a thread takes effect, or has.
-    pub fn leave_place(&mut self, tid: Tid) {
+    pub(crate) fn leave_place(&mut self, tid: Tid) {
         if let Some(passing) = self.threads[tid].wait.passing.take() {
             let member = self.unwinder.members.entry(self.threads[tid].host).or_default();
             member.last = Some(Passing { ns: self.now, ..passing });

@@ -67,7 +67,7 @@ impl Python {
     }
 
     /// The `PyThreadState` with this `pthread_t`. A thread that has not yet begun has the id of its creator, and no frame.
-    pub fn state_of(&self, reader: &mut Reader, bias: u64, thread: u64) -> Option<u64> {
+    pub(crate) fn state_of(&self, reader: &mut Reader, bias: u64, thread: u64) -> Option<u64> {
         let (fields, runtime) = (self.layout.states, self.runtime.wrapping_add(bias));
         let mut interpreter = reader.pointer(runtime, fields.interpreters)?;
         let mut next = reader.pointer(interpreter, fields.threads);
@@ -93,7 +93,7 @@ impl Python {
     }
 
     /// The addresses of the pointers that lead from the state of a thread to its innermost frame.
-    pub fn frame_pointers(&self, reader: &mut Reader, state: u64) -> Vec<u64> {
+    pub(crate) fn frame_pointers(&self, reader: &mut Reader, state: u64) -> Vec<u64> {
         let fields = self.layout.states;
         let second =
             fields.in_holder.and_then(|it| reader.pointer(state, fields.frame)?.checked_add(it));
@@ -103,7 +103,7 @@ impl Python {
     }
 
     /// The code object of that frame.
-    pub fn current_code(&self, reader: &mut Reader, state: u64) -> Option<u64> {
+    pub(crate) fn current_code(&self, reader: &mut Reader, state: u64) -> Option<u64> {
         let frame = self.innermost(reader, state)?;
         let Layout { minor, frame: fields, .. } = self.layout;
         (minor < 12 || reader.number(frame, fields.owner, 1)? < OWNED_BY_C).then_some(())?;
@@ -116,7 +116,7 @@ impl Python {
 
     /// Who has written a code object, and watches for all parts of its instructions. From 3.11, most of these have
     /// caches of several bytes.
-    pub fn bytecode(&self, reader: &mut Reader, code: u64) -> Option<(Origin, Vec<Watch>)> {
+    pub(crate) fn bytecode(&self, reader: &mut Reader, code: u64) -> Option<(Origin, Vec<Watch>)> {
         let Layout { minor, code: fields, .. } = self.layout;
         let origin = origin::of_python(&self.text(reader, code, fields.file)?);
         let (start, size, length) = if minor < 11 {

@@ -56,7 +56,12 @@ impl Space {
         self.blobs.clear();
     }
 
-    pub fn code_at(&mut self, address: u64, tid: Tid, modules: &mut Modules) -> Option<Code> {
+    pub(crate) fn code_at(
+        &mut self,
+        address: u64,
+        tid: Tid,
+        modules: &mut Modules,
+    ) -> Option<Code> {
         if self.region_at(address).is_none() && !self.strays.contains(&address) {
             let code = Mapping::all_of(tid.0).ok()?.into_iter().filter(|it| it.is_code);
             self.regions = code.map(|mapping| Region { mapping, file: OnceCell::new() }).collect();

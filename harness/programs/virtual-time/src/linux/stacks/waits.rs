@@ -37,11 +37,11 @@ impl Waits {
 }
 
 impl Machine {
-    pub fn note_idle_stacks(&mut self) {
+    pub(crate) fn note_idle_stacks(&mut self) {
         self.unwinder.waits.idle = self.thread_groups();
     }
 
-    pub fn note_last_stacks(&mut self) {
+    pub(crate) fn note_last_stacks(&mut self) {
         self.unwinder.waits.last = self.thread_groups();
     }
 

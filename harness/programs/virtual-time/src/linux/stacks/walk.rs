@@ -11,7 +11,7 @@ use super::space::{Code, Loaded, Space};
 use super::{Site, Trace};
 
 /// A walk ends after this many frames.
-pub const FRAMES_MAX: usize = 128;
+pub(crate) const FRAMES_MAX: usize = 128;
 
 /// A walk of the stack of one thread.
 pub struct Walk<'a> {

@@ -188,7 +188,7 @@ impl Graph {
     }
 
     /// For each line, the last write of a key that precedes a node.
-    pub fn last_writes<'a>(
+    pub(crate) fn last_writes<'a>(
         &'a self,
         clocks: &'a Clocks,
         node: u32,

@@ -86,7 +86,7 @@ impl<S: Eq, const W: usize> Configuration<S, W> {
     }
 
     /// Counts one more indeterminate call of the class.
-    pub fn use_one(&mut self, class: usize) {
+    pub(crate) fn use_one(&mut self, class: usize) {
         if self.used.len() <= class {
             self.used.resize(class + 1, 0);
         }

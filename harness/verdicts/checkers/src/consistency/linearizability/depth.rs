@@ -57,13 +57,13 @@ impl<'a, M: Model, const W: usize> InDepth<'a, M, W> {
     }
 
     /// Index of the event that no configuration has passed.
-    pub fn furthest(&self) -> u64 {
+    pub(crate) fn furthest(&self) -> u64 {
         self.walk.furthest
     }
 
     /// Whether the search can continue where it paused. It cannot if it stopped within an event,
     /// spent its effort, or has no configuration left.
-    pub fn can_resume(&self) -> bool {
+    pub(crate) fn can_resume(&self) -> bool {
         !self.ended
     }
 

@@ -120,7 +120,7 @@ use wrack_history::{Judgement, Operation, Settings, SmolStr, Verdict};
 
 use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "LIN",
         name: "linearizability",

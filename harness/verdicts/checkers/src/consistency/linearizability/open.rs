@@ -116,7 +116,7 @@ impl<'a, S, const W: usize> Open<'a, S, W> {
     }
 
     /// Undoes the last [`Self::enter`].
-    pub fn undo_enter(&mut self, call: u32) {
+    pub(crate) fn undo_enter(&mut self, call: u32) {
         if self.call(call).required {
             self.leave(call);
         } else {
@@ -130,7 +130,7 @@ impl<'a, S, const W: usize> Open<'a, S, W> {
     }
 
     /// Undoes the last [`Self::expire`].
-    pub fn undo_expire(&mut self, call: u32) {
+    pub(crate) fn undo_expire(&mut self, call: u32) {
         self.change_doubtful(call, |class| class.expired -= 1);
     }
 
@@ -148,7 +148,7 @@ impl<'a, S, const W: usize> Open<'a, S, W> {
     }
 
     /// Undoes the last [`Self::leave`].
-    pub fn undo_leave(&mut self, call: u32) {
+    pub(crate) fn undo_leave(&mut self, call: u32) {
         let slot = self.free.pop();
         assert_eq!(slot, Some(self.slots[call as usize]), "what left last comes back first");
         self.list(call);

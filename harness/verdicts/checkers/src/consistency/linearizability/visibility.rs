@@ -40,10 +40,10 @@ pub(super) struct Since {
 
 impl Since {
     /// Nothing is hidden.
-    pub const EVER: Self = Self { index: 0, by: usize::MAX };
+    pub(crate) const EVER: Self = Self { index: 0, by: usize::MAX };
 
     /// Whether the initial value can have been seen.
-    pub fn sees_initial(self) -> bool {
+    pub(crate) fn sees_initial(self) -> bool {
         self.index == 0
     }
 

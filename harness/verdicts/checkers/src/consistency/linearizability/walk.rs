@@ -215,7 +215,7 @@ impl<'a, M: Model, const W: usize> Walk<'a, M, W> {
     }
 
     /// Passes all events with all configurations, at most `kept_max`.
-    pub fn in_breadth(&mut self, events: &[Event], kept_max: usize) -> End {
+    pub(crate) fn in_breadth(&mut self, events: &[Event], kept_max: usize) -> End {
         let mut frontier = self.start();
         let mut next = Frontier::new();
         for event in events {

@@ -49,7 +49,7 @@ impl<'a> Windows<'a> {
 
     /// Whether some window up to the event of this index has no legal order, and the number of
     /// visited configurations.
-    pub fn refute(&self, upto: u64, states_max: u64) -> (bool, u64) {
+    pub(crate) fn refute(&self, upto: u64, states_max: u64) -> (bool, u64) {
         let ended = self.calls.partition_point(|call| call.invoke <= upto);
         let mut states = 0;
         let mut size = CALLS_FIRST;
@@ -70,7 +70,7 @@ impl<'a> Windows<'a> {
     }
 
     /// Whether the window between the events of these indices has no legal order by itself.
-    pub fn is_refuted(&self, from: u64, upto: u64, states_max: u64) -> (bool, u64) {
+    pub(crate) fn is_refuted(&self, from: u64, upto: u64, states_max: u64) -> (bool, u64) {
         let mut register = Register::new(self.window(from, upto), self.values);
         if register.reduce().is_some() {
             return (true, 0);

@@ -104,7 +104,7 @@ impl<'a> Key<'a> {
     }
 
     /// The number of changes that leave the value of a read and began before it completed.
-    pub fn sources_before(&self, read: &Read<'_>) -> usize {
+    pub(crate) fn sources_before(&self, read: &Read<'_>) -> usize {
         let sources = &self.sources[read.value];
         sources.partition_point(|source| self.changes[*source].invoke < read.complete)
     }

@@ -26,7 +26,7 @@ pub(super) struct Limits {
 
 impl Limits {
     /// As the lower limit: no bound holds. As the upper one: none is known to hold.
-    pub const NO_BOUND: u64 = u64::MAX;
+    pub(crate) const NO_BOUND: u64 = u64::MAX;
 
     pub fn exactly(ns: u64) -> Self {
         Self { lower: ns, upper: ns }
@@ -76,7 +76,7 @@ impl<'k, 'a> Narrowing<'k, 'a> {
         narrowing
     }
 
-    pub fn has_searched(&self) -> bool {
+    pub(crate) fn has_searched(&self) -> bool {
         self.search.is_some()
     }
 

@@ -118,7 +118,7 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
     }
 
     /// Notes a change that was still missing `ns` after it became owed, and was not seen later.
-    pub fn never_arrives(&mut self, change: &'a Operation, ns: u64, is_for_good: bool) {
+    pub(crate) fn never_arrives(&mut self, change: &'a Operation, ns: u64, is_for_good: bool) {
         self.is_open_for_good |= is_for_good;
         if self.open.is_none_or(|(_, longest)| longest < ns) {
             self.open = Some((change, ns));
@@ -126,7 +126,7 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
     }
 
     /// Notes how far the reads of a counter can be behind, although their sums may show less.
-    pub fn may_be_behind(&mut self, ns: u64) {
+    pub(crate) fn may_be_behind(&mut self, ns: u64) {
         self.possible_ns.push(ns);
     }
 

@@ -49,7 +49,7 @@ impl Rules {
     }
 
     /// The ids of the operations at which the longest orders fail.
-    pub fn furthest(&self) -> Vec<u64> {
+    pub(crate) fn furthest(&self) -> Vec<u64> {
         self.furthest.iter().take(NAMED_MAX).map(|item| self.items[*item].id).collect()
     }
 
@@ -98,7 +98,7 @@ impl Walk {
     }
 
     /// Remembers that no order continues from here; returns whether that is new.
-    pub fn die(&mut self) -> bool {
+    pub(crate) fn die(&mut self) -> bool {
         self.dead.insert(self.hash)
     }
 
@@ -167,7 +167,7 @@ impl Walk {
         self.change(at, item.key, rules.after(before, item).expect("it is legal"));
     }
 
-    pub fn undo_to(&mut self, rules: &Rules, length: usize) {
+    pub(crate) fn undo_to(&mut self, rules: &Rules, length: usize) {
         while self.taken.len() > length {
             let (at, before) = self.taken.pop().expect("it is longer");
             let (item, (previous, next)) = (&rules.items[self.members[at]], self.links[at]);

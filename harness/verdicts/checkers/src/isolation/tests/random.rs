@@ -159,7 +159,7 @@ fn end(chance: &mut Chance, operation: &mut Operation, failures: bool) {
 
 /// The same history with few different values, so that most are written several times. A register
 /// can also be set to its initial value.
-pub fn with_few_values(mut operations: Vec<Operation>, style: Style) -> Vec<Operation> {
+pub(crate) fn with_few_values(mut operations: Vec<Operation>, style: Style) -> Vec<Operation> {
     fn few(value: &Value, style: Style) -> Value {
         match value {
             Value::Integer(number) if style == Style::Register && number % 4 == 0 => Value::Nil,

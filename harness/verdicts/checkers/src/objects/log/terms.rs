@@ -57,7 +57,7 @@ impl<'a> Terms<'a> {
     }
 
     /// Whether the log may have dropped the entry at `offset` before this read completed.
-    pub fn may_be_gone(&self, key: &str, offset: i64, read: &Operation) -> bool {
+    pub(crate) fn may_be_gone(&self, key: &str, offset: i64, read: &Operation) -> bool {
         let dropped = |kept: &FxHashMap<&str, Vec<(i64, u64)>>| {
             let of_log = kept.get(key).map_or(&[][..], Vec::as_slice);
             let older = of_log.partition_point(|(at, _)| *at <= offset);

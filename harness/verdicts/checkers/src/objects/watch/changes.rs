@@ -61,7 +61,7 @@ impl<'a> Changes<'a> {
         if let [only] = self.stores.get(&value)?[..] { Some(only) } else { None }
     }
 
-    pub fn deletes_of(&self, element: Option<i64>) -> &[&'a Operation] {
+    pub(crate) fn deletes_of(&self, element: Option<i64>) -> &[&'a Operation] {
         self.deletes.get(&element).map_or(&[], Vec::as_slice)
     }
 }

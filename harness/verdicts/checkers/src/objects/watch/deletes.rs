@@ -11,7 +11,7 @@ use super::feed::{Arrival, Feed};
 use super::flaw::Flaw;
 
 impl<'a> Feed<'a> {
-    pub fn flaw_of_deletes(&self) -> Option<Flaw<'a>> {
+    pub(crate) fn flaw_of_deletes(&self) -> Option<Flaw<'a>> {
         let promise = self.subscription.promise;
         let is_ordered = promise.order == DeliveryOrder::Key;
         let is_once = matches!(promise.delivery, Delivery::ExactlyOnce | Delivery::AtMostOnce);
@@ -83,7 +83,7 @@ impl<'a> Feed<'a> {
     }
 
     /// The deletes whose events are still owed.
-    pub fn absent_deletes(&self) -> impl Iterator<Item = &'a Operation> {
+    pub(crate) fn absent_deletes(&self) -> impl Iterator<Item = &'a Operation> {
         let lasting = self.lifetimes().filter(|(_, end)| end.is_none());
         lasting.filter_map(|(value, _)| self.delete_after(value.change))
     }

@@ -59,7 +59,7 @@ impl<'a> Feed<'a> {
     }
 
     /// Whether each change must arrive.
-    pub fn is_reliable(&self) -> bool {
+    pub(crate) fn is_reliable(&self) -> bool {
         matches!(self.subscription.promise.delivery, Delivery::ExactlyOnce | Delivery::AtLeastOnce)
     }
 

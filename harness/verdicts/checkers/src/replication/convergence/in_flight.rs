@@ -51,7 +51,7 @@ impl<'a, 'e> InFlight<'a, 'e> {
     }
 
     /// Whether these changes may account for the whole difference between two reads.
-    pub fn may_explain(&self, reads: [&Operation; 2]) -> bool {
+    pub(crate) fn may_explain(&self, reads: [&Operation; 2]) -> bool {
         let Self { evidence, changes } = self;
         let mut states = reads.map(|read| state(evidence, &read.result));
         let mut values = FxHashSet::default();

@@ -81,14 +81,14 @@ impl Elections {
     }
 
     /// The highest index committed before a term, and the term of that commit.
-    pub fn committed_before(&self, term: u64) -> Option<(u64, u64)> {
+    pub(crate) fn committed_before(&self, term: u64) -> Option<(u64, u64)> {
         let before =
             self.committed.iter().copied().filter(|(committed_in, _)| *committed_in < term);
         before.max_by_key(|(term, index)| (*index, *term))
     }
 
     /// The leaders of later terms.
-    pub fn leaders_after(&self, term: u64) -> impl Iterator<Item = (u64, Leader)> {
+    pub(crate) fn leaders_after(&self, term: u64) -> impl Iterator<Item = (u64, Leader)> {
         let later = self.leaders.range(term.saturating_add(1)..);
         later.map(|(term, leader)| (*term, *leader))
     }

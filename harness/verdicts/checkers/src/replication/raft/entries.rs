@@ -45,7 +45,7 @@ impl Entries {
     }
 
     /// Removes every entry before `index`.
-    pub fn forget_before(&mut self, index: u64) {
+    pub(crate) fn forget_before(&mut self, index: u64) {
         self.first.forget_before(index);
         self.others.retain(|(known, _), _| *known >= index);
     }

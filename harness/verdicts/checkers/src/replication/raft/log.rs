@@ -99,7 +99,7 @@ impl Log {
     }
 
     /// The chain of an entry if it were appended at `index`.
-    pub fn chain_after(&self, index: u64, term: u64, digest: u64) -> Option<Chain> {
+    pub(crate) fn chain_after(&self, index: u64, term: u64, digest: u64) -> Option<Chain> {
         let before = match index {
             0 | 1 => 0,
             _ => self.entry(index - 1)?.chain?.get(),

@@ -68,7 +68,7 @@ use members::Candidate;
 use violation::{Property, Violation};
 use window::Window;
 
-pub const GUARANTEE: Guarantee = Guarantee {
+pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
         code: "RAFT",
         name: "Raft's five properties",

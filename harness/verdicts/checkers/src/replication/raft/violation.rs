@@ -99,7 +99,7 @@ impl Property {
     }
 
     /// Whether nothing may follow from the violation.
-    pub fn can_be_harmless(&self) -> bool {
+    pub(crate) fn can_be_harmless(&self) -> bool {
         matches!(self, Self::TwoMajorities { .. } | Self::LeaseOutlived { .. })
     }
 

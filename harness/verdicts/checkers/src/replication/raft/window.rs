@@ -40,7 +40,7 @@ impl<T> Window<T> {
     }
 
     /// Removes every value before `index`.
-    pub fn forget_before(&mut self, index: u64) {
+    pub(crate) fn forget_before(&mut self, index: u64) {
         let count = index.saturating_sub(self.start).min(self.values.len() as u64);
         self.values.drain(..count as usize);
         self.start += count;

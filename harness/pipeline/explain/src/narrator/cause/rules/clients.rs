@@ -10,7 +10,7 @@ const ADVICE: &str = "The program may still wait for a member, also on a connect
     give its connections and requests a timeout";
 
 /// Whether clients waited in vain, while most later operations of others succeeded.
-pub fn are_others_served(context: &AnomalyContext<'_>) -> bool {
+pub(crate) fn are_others_served(context: &AnomalyContext<'_>) -> bool {
     if !context.is_outage() {
         return false;
     }
@@ -28,7 +28,7 @@ pub fn are_others_served(context: &AnomalyContext<'_>) -> bool {
 }
 
 /// Tells of a client program that did not answer in such an outage.
-pub fn silent_program(context: &AnomalyContext<'_>) -> Option<Explanation> {
+pub(crate) fn silent_program(context: &AnomalyContext<'_>) -> Option<Explanation> {
     if !context.has_client_program || !are_others_served(context) {
         return None;
     }

@@ -211,7 +211,7 @@ fn failed_sync(
 }
 
 /// The summary if a member acknowledged a lost change although a sync had failed since the request arrived.
-pub fn ignored_sync(context: &AnomalyContext<'_>) -> Option<String> {
+pub(crate) fn ignored_sync(context: &AnomalyContext<'_>) -> Option<String> {
     let mut syncs = context.needed().flat_map(|(at, fault)| failed_syncs(context, at, fault));
     syncs.find_map(|(line, sync)| {
         let (change, answer) = acknowledged_despite(context, line)?;

@@ -12,7 +12,7 @@ use crate::narrator::cause::{test_runs, trigger};
 const TITLE_CHARS_MAX: usize = 160;
 
 /// An error that began after the needed faults did, if there are any, and that went on while the test failed.
-pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
+pub(crate) fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let run = context.timeline.run;
     let failed = test_runs::of_anomaly(run, context.anomaly)?;
     // In real time, no rerun says which faults are needed. Any earlier fault may already have done the same lasting harm.
@@ -67,7 +67,7 @@ pub fn logged_error(context: &AnomalyContext<'_>) -> Option<Explanation> {
 }
 
 /// A background worker that was active in the smoke test, and has sent nothing since the faults ended.
-pub fn silent_member(context: &AnomalyContext<'_>) -> Option<Explanation> {
+pub(crate) fn silent_member(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let failed = test_runs::of_anomaly(context.timeline.run, context.anomaly)?;
     let silent = *failed.silent_members.first()?;
     let hits = members::hits(context);

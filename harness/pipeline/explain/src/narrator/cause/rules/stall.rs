@@ -45,7 +45,7 @@ pub fn race(context: &AnomalyContext<'_>) -> Option<Explanation> {
 }
 
 /// Adds the stall that an anomaly needs to the account of another rule, as for an exit or a race with background work.
-pub fn add_needed(context: &AnomalyContext<'_>, mut other: Explanation) -> Explanation {
+pub(crate) fn add_needed(context: &AnomalyContext<'_>, mut other: Explanation) -> Explanation {
     let Some(NeededStall { logged, last_ns }) = context.stall else { return other };
     let (place, mut own) = of_scheduler(context, logged, Some(Seen::Nothing));
     own.remarks.extend(

@@ -20,7 +20,7 @@ const KEY_CHARS_MAX: usize = 80;
 
 /// Tells of a request with the value that a member has received more than once, and of the stops that the anomaly needs.
 /// For an invariant, the member is the one that it asks.
-pub fn repeated_request(context: &AnomalyContext<'_>) -> Option<Explanation> {
+pub(crate) fn repeated_request(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let all = trail::of(context.timeline.run, context.anomaly);
     let is_doubled = is_excess(context.anomaly)
         || context.named.iter().filter(|one| one.function == "receive").count() > 1;
@@ -90,7 +90,7 @@ struct SentRequest<'a> {
 }
 
 /// Tells where a whole trail ends among the members, the error that followed, and the stops that the anomaly needs.
-pub fn last_trace(context: &AnomalyContext<'_>) -> Option<Explanation> {
+pub(crate) fn last_trace(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let (run, hits) = (context.timeline.run, members::hits(context));
     let (trail, change) =
         (trail::of(run, context.anomaly), trail::followed(&run.history, context.anomaly));
@@ -132,7 +132,7 @@ pub fn last_trace(context: &AnomalyContext<'_>) -> Option<Explanation> {
 }
 
 /// The first trace of the value among the members since the read that missed it began.
-pub fn later_trace(context: &AnomalyContext<'_>) -> Option<Sentence> {
+pub(crate) fn later_trace(context: &AnomalyContext<'_>) -> Option<Sentence> {
     let (from_ns, trail) =
         (context.read?.invoke.ns, trail::of(context.timeline.run, context.anomaly));
     let (sent, one) =

@@ -74,7 +74,7 @@ impl<'a> Tracer<'a> {
         )
     }
 
-    pub fn tasks_of(&self, served: RequestId) -> &[TaskSpan] {
+    pub(crate) fn tasks_of(&self, served: RequestId) -> &[TaskSpan] {
         let first = self.tasks.partition_point(|task| task.served < served);
         let count = self.tasks[first..].partition_point(|task| task.served == served);
         &self.tasks[first..first + count]
@@ -92,7 +92,7 @@ impl<'a> Tracer<'a> {
     }
 
     /// Whether a fault slowed the workers of a node at this time.
-    pub fn is_slowed(&self, node: NodeIndex, ns: u64) -> bool {
+    pub(crate) fn is_slowed(&self, node: NodeIndex, ns: u64) -> bool {
         let name = &self.run.nodes[usize::from(node)];
         let mut slowing = self.run.faults.iter().filter(|fault| fault.kind == SLOW_WORKER);
         slowing.any(|fault| {

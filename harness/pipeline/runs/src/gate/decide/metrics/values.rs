@@ -52,7 +52,7 @@ impl Values<'_> {
         self.factor() >= TWICE
     }
 
-    pub fn is_clearly_worse(&self) -> bool {
+    pub(crate) fn is_clearly_worse(&self) -> bool {
         self.factor() >= CLEARLY
     }
 

@@ -85,12 +85,12 @@ impl Supervisor {
     }
 
     /// Ends the snapshots from which a run cannot continue.
-    pub fn go_back_for(&mut self, script: &Script) -> io::Result<()> {
+    pub(crate) fn go_back_for(&mut self, script: &Script) -> io::Result<()> {
         self.go_back_to(self.shared_ns(script))
     }
 
     /// Ends those of later moments, and takes no further ones.
-    pub fn keep_only_start(&mut self) -> io::Result<()> {
+    pub(crate) fn keep_only_start(&mut self) -> io::Result<()> {
         self.has_failed = true;
         self.go_back_to(0)
     }

@@ -50,17 +50,17 @@ impl Totals {
     }
 
     /// Notes the time from which a run has continued; 0 is the start.
-    pub fn note_skipped(&mut self, ns: u64) {
+    pub(crate) fn note_skipped(&mut self, ns: u64) {
         self.later += u64::from(ns > 0);
         self.skipped_ns += ns;
     }
 
-    pub fn note_later_obstacle(&mut self, why: &str) {
+    pub(crate) fn note_later_obstacle(&mut self, why: &str) {
         self.later_obstacle.get_or_insert_with(|| why.replace(char::is_control, " "));
     }
 
     /// Lines on why runs had no snapshot. A search then does fewer runs in its time.
-    pub fn obstacles(&self) -> String {
+    pub(crate) fn obstacles(&self) -> String {
         let line = |runs, why: &str| format!("{} had no snapshot{why}\n", counted(runs, "runs"));
         let told = self
             .obstacles
@@ -71,7 +71,7 @@ impl Totals {
         told.chain((others > 0).then(|| line(others, " for other reasons"))).collect()
     }
 
-    pub fn note_obstacle(&mut self, why: &str) {
+    pub(crate) fn note_obstacle(&mut self, why: &str) {
         *self.obstacles.entry(why.replace(char::is_control, " ")).or_default() += 1;
     }
 }

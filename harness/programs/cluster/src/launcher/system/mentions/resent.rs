@@ -17,7 +17,7 @@ use super::requests::Request;
 use super::{excerpt, may_change, places};
 
 /// For each key, the first anomaly that shows too much and has no value to follow.
-pub fn first_excesses<'a>(
+pub(crate) fn first_excesses<'a>(
     judgements: &'a [Judgement],
     record: &Record,
 ) -> BTreeMap<SmolStr, &'a Anomaly> {
@@ -35,7 +35,7 @@ pub fn first_excesses<'a>(
 }
 
 /// The attempts of the last request that was retried before an excess.
-pub fn retry_mentions(
+pub(crate) fn retry_mentions(
     system: &System,
     record: &Record,
     all: &[Message],

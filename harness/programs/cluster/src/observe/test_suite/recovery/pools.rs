@@ -47,7 +47,7 @@ impl<'a> PoolEvidence<'a> {
         }
     }
 
-    pub fn explains_failure(&self) -> bool {
+    pub(crate) fn explains_failure(&self) -> bool {
         self.may_need_first_use() || self.may_need_more_errors() || self.may_only_poll()
     }
 

@@ -45,7 +45,7 @@ const NAMES: &[(&str, &str)] = &[
 ];
 
 /// Whether the file at this path of the data folder belongs to the runtime of the program that changes it.
-pub fn is_runtime_file(path: &Path, program: &str) -> bool {
+pub(crate) fn is_runtime_file(path: &Path, program: &str) -> bool {
     let is_jvm = Path::new(program).ends_with("java");
     let mut names = path.iter().filter_map(|name| name.to_str()).map(without_number);
     names.any(|name| {
@@ -68,7 +68,7 @@ fn is_gc_log(name: &str) -> bool {
 }
 
 /// Whether some bytes begin a line of the JVM's `-Xlog`, whose file can have any name: `[0.012s][info][gc] …`.
-pub fn is_jvm_log_line(head: &[u8]) -> bool {
+pub(crate) fn is_jvm_log_line(head: &[u8]) -> bool {
     let Some(rest) = head.strip_prefix(b"[") else { return false };
     let uptime = rest.iter().take_while(|byte| matches!(byte, b'0'..=b'9' | b'.')).count();
     uptime > 0 && rest[uptime..].starts_with(b"s][")

@@ -82,7 +82,7 @@ fn processor_info(number: u32) -> String {
     format!("processor\t: {number}\nmodel name\t: Wrack\ncpu MHz\t\t: 1000.000\n\n")
 }
 
-pub fn network_table(caller: &mut Caller<'_>, name: &str) -> Text {
+pub(crate) fn network_table(caller: &mut Caller<'_>, name: &str) -> Text {
     interfaces::text_of(caller, name).ok_or(Errno::NOENT).map(Some)
 }
 
@@ -116,7 +116,7 @@ pub fn mounts(caller: &mut Caller<'_>) -> String {
     mounted(caller).into_iter().map(line).collect()
 }
 
-pub fn mount_info(caller: &mut Caller<'_>) -> String {
+pub(crate) fn mount_info(caller: &mut Caller<'_>) -> String {
     let line = |(id, Mount { folder, kind, device })| {
         let (high, low) = (major(device), minor(device));
         format!("{id} 1 {high}:{low} / {folder} rw,relatime - {kind} {kind} rw\n")
@@ -143,7 +143,11 @@ fn locks(caller: &mut Caller<'_>) -> rustix::io::Result<String> {
 }
 
 /// A device such as `fe:01` and an inode, with the numbers that `stat` shows.
-pub fn shown_file(caller: &mut Caller<'_>, device: &str, inode: &str) -> Option<(String, u64)> {
+pub(crate) fn shown_file(
+    caller: &mut Caller<'_>,
+    device: &str,
+    inode: &str,
+) -> Option<(String, u64)> {
     let (high, low) = device.split_once(':')?;
     let device = makedev(u32::from_str_radix(high, 16).ok()?, u32::from_str_radix(low, 16).ok()?);
     let (device, inode) = match device {

@@ -59,7 +59,7 @@ impl Connection {
         connection
     }
 
-    pub fn is_opening(&self) -> bool {
+    pub(crate) fn is_opening(&self) -> bool {
         matches!(self.state, State::SynSent | State::SynReceived)
     }
 
@@ -69,11 +69,11 @@ impl Connection {
     }
 
     /// Whether a read that finds no bytes returns at once.
-    pub fn is_shut_for_reading(&self) -> bool {
+    pub(crate) fn is_shut_for_reading(&self) -> bool {
         self.is_deaf || self.incoming.has_ended || self.is_over()
     }
 
-    pub fn is_shut_for_writing(&self) -> bool {
+    pub(crate) fn is_shut_for_writing(&self) -> bool {
         self.outgoing.is_shut || self.is_over()
     }
 

@@ -95,12 +95,12 @@ impl Outgoing {
     }
 
     /// The next segment that the window permits, after its number.
-    pub fn take_next(&mut self) -> Option<(u64, Content)> {
+    pub(crate) fn take_next(&mut self) -> Option<(u64, Content)> {
         self.take(self.next)
     }
 
     /// The first segment that is not acknowledged.
-    pub fn take_oldest(&mut self) -> Option<(u64, Content)> {
+    pub(crate) fn take_oldest(&mut self) -> Option<(u64, Content)> {
         self.take(self.acknowledged)
     }
 
@@ -202,7 +202,7 @@ impl Incoming {
 
     /// Whether the window has at least doubled since its offer, which was small. Source:
     /// `tcp_cleanup_rbuf` of Linux.
-    pub fn has_more_room(&self, capacity: usize) -> bool {
+    pub(crate) fn has_more_room(&self, capacity: usize) -> bool {
         let offered = self.limit.saturating_sub(self.next) as usize;
         let room = capacity.saturating_sub(self.unread());
         !self.has_ended && room >= (2 * offered).max(capacity / 16)

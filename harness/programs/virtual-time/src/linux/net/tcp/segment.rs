@@ -3,7 +3,7 @@
 use wrack_isolated_hosts::PacketContent;
 
 /// The sequence numbers of a socket begin at a multiple of this, which no other socket has.
-pub const NUMBERS: u64 = 1 << 40;
+pub(crate) const NUMBERS: u64 = 1 << 40;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {
@@ -73,7 +73,7 @@ impl Segment {
     }
 
     /// A reset that the receiver accepts in place of this segment.
-    pub fn as_reset(&self) -> Self {
+    pub(crate) fn as_reset(&self) -> Self {
         Self { content: Content::Reset, ..*self }
     }
 

@@ -121,7 +121,7 @@ impl Survey {
     }
 
     /// The root below which a path leads to the wanted file. A process can have files from beyond its own root.
-    pub fn root_for(
+    pub(crate) fn root_for(
         &self,
         path: &Path,
         holder: &Holder,

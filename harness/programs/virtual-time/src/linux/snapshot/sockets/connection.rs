@@ -10,7 +10,7 @@ use super::path_of;
 use crate::linux::snapshot::namespaces::within;
 
 /// Returns the accepted socket, which has the address, and its peer. An abstract address must still be free.
-pub fn connect_at(address: &SocketAddrUnix, kind: SocketType) -> io::Result<[OwnedFd; 2]> {
+pub(crate) fn connect_at(address: &SocketAddrUnix, kind: SocketType) -> io::Result<[OwnedFd; 2]> {
     let create = || net::socket_with(AddressFamily::UNIX, kind, SocketFlags::CLOEXEC, None);
     let scratch = empty_file_system()?;
     within([scratch.as_fd(); 2], || {

@@ -20,7 +20,7 @@ pub(in super::super) struct Stay {
 
 impl Stay {
     /// The gaps at which the value is certainly inside, the end excluded; may be empty.
-    pub fn presence(&self) -> std::ops::Range<u32> {
+    pub(crate) fn presence(&self) -> std::ops::Range<u32> {
         self.insert.1..self.remove.0
     }
 
@@ -153,7 +153,7 @@ impl Stays {
     }
 
     /// Makes a take the removal that ends a stay.
-    pub fn end_by(&mut self, stay: u32, take: Take) {
+    pub(crate) fn end_by(&mut self, stay: u32, take: Take) {
         let stay = &mut self.list[stay as usize];
         stay.remove = (take.from.max(stay.insert.0), self.end + 1);
         stay.calls.1 = take.call;
@@ -176,7 +176,7 @@ impl Stays {
     }
 
     /// Whether each empty removal has an uncovered gap in its interval.
-    pub fn check_empties(&self) -> Result<(), Conflict> {
+    pub(crate) fn check_empties(&self) -> Result<(), Conflict> {
         match self.uncovered().find(|(empty, gap)| *gap >= empty.open.1) {
             None => Ok(()),
             Some((empty, _)) => {
@@ -188,12 +188,12 @@ impl Stays {
     }
 
     /// Each empty removal at an uncovered gap, between the removals and the insertions there.
-    pub fn empty_places(&self) -> impl Iterator<Item = Place> {
+    pub(crate) fn empty_places(&self) -> impl Iterator<Item = Place> {
         self.uncovered().map(|(empty, gap)| Place { gap, turn: (AT_ONCE, 0), call: empty.call })
     }
 
     /// The empty removals, each with the first uncovered gap that is not before its invocation.
-    pub fn uncovered(&self) -> impl Iterator<Item = (Empty, u32)> {
+    pub(crate) fn uncovered(&self) -> impl Iterator<Item = (Empty, u32)> {
         let mut next_uncovered = match self.empties.is_empty() {
             true => Vec::new(),
             false => self.coverage(self.all()),

@@ -20,7 +20,7 @@ pub(super) struct Stay<'a> {
 
 impl<'a> Stay<'a> {
     /// The events between which it is certainly inside.
-    pub fn presence(&self) -> (u64, u64) {
+    pub(crate) fn presence(&self) -> (u64, u64) {
         (
             self.insertion.map_or(0, |insertion| insertion.effect_by().index),
             self.removal.map_or(u64::MAX, |removal| removal.invoke.index),

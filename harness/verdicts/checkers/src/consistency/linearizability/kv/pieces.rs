@@ -75,12 +75,12 @@ impl<'a> Pieces<'a> {
     }
 
     /// Whether the initial text is empty, so that a text may begin with an append.
-    pub fn begin_with_appends(&self) -> bool {
+    pub(crate) fn begin_with_appends(&self) -> bool {
         self.initial.is_empty()
     }
 
     /// Length of the initial text.
-    pub fn initial_length(&self) -> usize {
+    pub(crate) fn initial_length(&self) -> usize {
         self.initial.len()
     }
 

@@ -71,7 +71,7 @@ struct Chains<'a> {
 
 impl<'a> Texts<'a> {
     /// Whether every text identifies the last write.
-    pub fn are_told_apart(&self) -> bool {
+    pub(crate) fn are_told_apart(&self) -> bool {
         let unclear = |call: &Call<Step>| match &call.step {
             Step::Read(Some(Value::Text(text))) => {
                 let start = self.pieces.start(text);

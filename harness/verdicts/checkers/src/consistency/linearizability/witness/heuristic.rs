@@ -36,7 +36,7 @@ pub struct Lookahead<'a, S> {
 }
 
 /// The number of calls after the current event that are checked.
-pub const AHEAD: usize = 150;
+pub(crate) const AHEAD: usize = 150;
 
 /// Configurations for the check of each choice.
 const LOOKED_MAX: u64 = 10_000;

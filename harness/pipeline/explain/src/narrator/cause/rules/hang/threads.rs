@@ -31,6 +31,6 @@ fn runs_own_code(group: &ThreadGroup) -> bool {
 }
 
 /// Whether the threads wait in the system call in which event loops wait for work.
-pub fn awaits_events(group: &ThreadGroup) -> bool {
+pub(crate) fn awaits_events(group: &ThreadGroup) -> bool {
     group.stack.call.starts_with("epoll_")
 }

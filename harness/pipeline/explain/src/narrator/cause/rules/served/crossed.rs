@@ -8,7 +8,7 @@ use super::outcome;
 use crate::narrator::cause::context::AnomalyContext;
 
 /// The read's value was only ever written to one other key, and was still the latest write there.
-pub fn other_keys_value(context: &AnomalyContext<'_>) -> Option<Explanation> {
+pub(crate) fn other_keys_value(context: &AnomalyContext<'_>) -> Option<Explanation> {
     let read = context.read.filter(|read| !context.is_outage() && !read.result.is_nil())?;
     let operations = &context.timeline.run.history.operations;
     let sources = Vec::from_iter(operations.iter().filter(|change| may_store(change, read)));

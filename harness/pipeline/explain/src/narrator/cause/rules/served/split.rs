@@ -52,7 +52,7 @@ pub fn unshared_add(context: &AnomalyContext<'_>) -> Option<Explanation> {
 
 /// The member that acknowledged a change and the member whose read missed it took turns acknowledging changes of that
 /// key, while no message passed between them. Members that forward requests or share a database do not look like this.
-pub fn two_writers(context: &AnomalyContext<'_>) -> Option<String> {
+pub(crate) fn two_writers(context: &AnomalyContext<'_>) -> Option<String> {
     let timeline = context.timeline;
     let MissedChange { change, writer, reader, .. } = MissedChange::find(context)?;
     if writer.node == reader.node {
@@ -105,7 +105,7 @@ fn silence_around(
 }
 
 /// Both members reported being the leader at a moment at which the old one still served on its own.
-pub fn two_leaders(
+pub(crate) fn two_leaders(
     context: &AnomalyContext<'_>,
     [old, new]: [NodeIndex; 2],
     promoted_ns: u64,

@@ -28,7 +28,7 @@ impl Gaps {
     }
 
     /// Decreases the count of these gaps by one.
-    pub fn uncover(&mut self, gaps: Range<u32>) {
+    pub(crate) fn uncover(&mut self, gaps: Range<u32>) {
         let (first, last) =
             (self.leaves + gaps.start as usize, self.leaves + gaps.end as usize - 1);
         let (mut from, mut to) = (first, last + 1);
@@ -49,7 +49,7 @@ impl Gaps {
 
     /// Finds the uncovered gaps in this range that have not been found before, and adds the ranges
     /// of covered gaps between them to the blocks.
-    pub fn take_uncovered(&mut self, gaps: Range<u32>, blocks: &mut Vec<Range<u32>>) {
+    pub(crate) fn take_uncovered(&mut self, gaps: Range<u32>, blocks: &mut Vec<Range<u32>>) {
         let mut from = gaps.start;
         while from < gaps.end {
             let uncovered = self.first_uncovered(from).map_or(gaps.end, |gap| gap.min(gaps.end));
