@@ -15,7 +15,6 @@ pub(crate) struct Traffic {
 }
 
 impl Traffic {
-    /// The traffic of a whole run.
     pub fn of(run: &Run) -> Self {
         let (served, requests) = availability(due(run));
         let length_ns = counted_ns(run, run.phases.quiet_end_ns);

@@ -34,7 +34,6 @@ const LISTED_MAX: usize = 20;
 
 /// The runs that the pages of a step show.
 pub struct StepRuns {
-    /// The index of the step.
     pub index: usize,
     /// The example among its seeds.
     pub run: Run,

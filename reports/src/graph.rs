@@ -63,7 +63,6 @@ struct Column {
     is_bad: bool,
 }
 
-/// An entry of the legend.
 struct Key {
     swatch: Swatch,
     class: String,

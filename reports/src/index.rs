@@ -32,9 +32,7 @@ pub struct Index {
 /// One variant of a scenario, over all its seeds.
 #[derive(Clone, Debug)]
 pub struct IndexRow {
-    /// The scenario's name.
     pub scenario: String,
-    /// The variant's name.
     pub variant: String,
     /// The scenario's title; empty if it is not known.
     pub title: String,

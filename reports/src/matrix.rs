@@ -8,9 +8,7 @@ use crate::{text, text_table};
 /// One variant of one scenario on every engine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct MatrixRow {
-    /// The scenario's name.
     pub scenario: String,
-    /// The variant's name.
     pub variant: String,
     /// `valid`, or the code of the anomaly that it must show.
     pub expected: String,
@@ -21,7 +19,6 @@ pub struct MatrixRow {
 /// The result of a variant on one engine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct MatrixCell {
-    /// The engine's name.
     pub engine: String,
     /// Seeds with the expected result: valid, or the expected anomaly and no unexpected one.
     pub found: u64,

@@ -9,9 +9,7 @@ use crate::{text, text_table};
 /// The result of one broken variant in one scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Score {
-    /// The design's name.
     pub design: String,
-    /// The broken variant's name.
     pub variant: String,
     /// The scenario's name; empty if no scenario runs the variant.
     pub scenario: String,

@@ -14,9 +14,7 @@ use crate::text_table;
 pub struct Side {
     /// The name of the design or of the system.
     pub name: String,
-    /// The engine's name.
     pub engine: String,
-    /// Number of runs.
     pub runs: u64,
     /// Number of runs with each verdict. An invalid run counts for each code of its anomalies.
     pub verdicts: BTreeMap<String, u64>,

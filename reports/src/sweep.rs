@@ -48,9 +48,7 @@ impl Sweep {
 /// One scenario with one variant.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SweepGroup {
-    /// The scenario's name.
     pub scenario: String,
-    /// The variant's name.
     pub variant: String,
     /// `valid`, or the code of the anomaly that is expected.
     pub expected: String,
@@ -82,7 +80,6 @@ pub struct SweepGroup {
     pub unreached_cells: Vec<String>,
     /// What falls short of the expected result, apart from anomalies.
     pub reasons: Vec<String>,
-    /// Its objectives.
     pub objectives: Vec<SweepObjective>,
     /// The distributions of its figures.
     pub metrics: Vec<MetricSummary>,
@@ -103,7 +100,6 @@ impl SweepGroup {
 /// An objective over all seeds of a group.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SweepObjective {
-    /// Its name.
     pub name: String,
     /// Its limit: `at least 99%`.
     pub limit: String,
@@ -120,9 +116,7 @@ pub struct SweepObjective {
 /// What is probably one bug.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SweepFinding {
-    /// The scenario's name.
     pub scenario: String,
-    /// The variant's name.
     pub variant: String,
     /// What broke, and what tells it from other findings.
     pub title: String,
@@ -187,9 +181,7 @@ pub struct SweepExample {
 pub struct SweepChange {
     /// What has become of it.
     pub status: SweepStatus,
-    /// The scenario's name.
     pub scenario: String,
-    /// The variant's name.
     pub variant: String,
     /// That of the finding.
     pub title: String,

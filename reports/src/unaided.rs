@@ -10,11 +10,8 @@ use crate::text_table;
 /// The searches for one broken variant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Unaided {
-    /// The design's name.
     pub design: String,
-    /// The broken variant's name.
     pub variant: String,
-    /// Number of searches.
     pub searches: u64,
     /// Searches that found an anomaly.
     pub found: u64,

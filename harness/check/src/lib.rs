@@ -25,6 +25,8 @@
 //!
 //! [`History::check`] takes the name of a built-in model, and [`History::check_object`] your own [`Object`].
 
+#![warn(missing_docs)]
+
 mod history;
 mod judge;
 mod object;

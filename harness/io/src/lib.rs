@@ -16,6 +16,8 @@
 //! that contains the tests enables the feature (it depends on `wrack` with the feature `service`),
 //! and a production build of the service must not include that crate.
 
+#![warn(missing_docs)]
+
 /// TCP sockets. In a simulation, they carry a stream of bytes as real sockets do: reads split and join what was written,
 /// writes can be short, and buffers fill.
 pub mod tcp {

@@ -155,7 +155,6 @@ impl Stage {
         Ok(Composed { text, scenario, beyond_model: Some(why) })
     }
 
-    /// Runs the scenario with these moves.
     pub fn run(&self, moves: &[TimedMove]) -> Result<Outcome, RunError> {
         self.prepare(moves).map_err(RunError::Refused)?.execute(&self.design, self.seed)
     }
@@ -232,7 +231,6 @@ impl Stage {
         busy_until_ns.into_iter().nth_back(RESPONDERS - 1).map_or(now_ns, |ns| ns.max(now_ns))
     }
 
-    /// The kind of a move that is an action.
     pub(crate) fn action_kind(&self, what: &Move) -> Option<ActionKind> {
         match what.section() {
             Some((Kind::Action(kind), _)) => Some(kind),

@@ -41,7 +41,6 @@ pub fn write(baseline: &Baseline) -> String {
     serde_json::to_string_pretty(baseline).expect("a baseline is plain data") + "\n"
 }
 
-/// Why a text is not a valid baseline.
 #[derive(Debug, thiserror::Error)]
 pub enum BaselineError {
     /// The text is not JSON, or has wrong fields.

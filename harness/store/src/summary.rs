@@ -29,9 +29,7 @@ pub struct Summary {
 /// One run in `summary.json`.
 #[derive(Serialize)]
 pub struct RunSummary {
-    /// The name of the scenario.
     pub scenario: String,
-    /// The name of the variant.
     pub variant: String,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     set: Vec<String>,
@@ -61,7 +59,6 @@ pub struct RunSummary {
     /// The path of its report, relative to the summary.
     pub report: Option<String>,
     // Only the index page shows the remaining fields.
-    /// The title of the scenario.
     #[serde(skip)]
     pub title: String,
     /// The verdict in words.

@@ -52,7 +52,6 @@ impl Stored {
     }
 }
 
-/// Reads the plan of the sweep in a folder.
 pub fn read_plan(folder: &Path) -> Result<Plan, Error> {
     let path = folder.join(PLAN);
     let text = read_text(&path)?;

@@ -11,6 +11,8 @@
 //! `tests/store.toml` is a system file whose `command` calls the binary by its name. This needs x86-64 Linux, but neither root
 //! nor an installed `wrack`.
 
+#![warn(missing_docs)]
+
 mod executed;
 mod program;
 

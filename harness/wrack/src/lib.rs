@@ -180,6 +180,8 @@
 //!     wrack::main(Catalogue::builtin().design::<MyDesign>())
 //! }
 //! ```
+
+#![warn(missing_docs)]
 // Targets of the links to items that a build without these features lacks.
 #![cfg_attr(not(feature = "cli"), doc = "\n[`main`]: #use-the-command-line")]
 #![cfg_attr(not(feature = "service"), doc = "\n[`Service`]: #test-a-tokio-service")]

@@ -53,6 +53,8 @@
 //! # assert_eq!(Shop::INFO.variants[1].doc, "A server answers before the database has.");
 //! ```
 
+#![warn(missing_docs)]
+
 mod answers;
 mod background;
 pub mod broker;

@@ -28,7 +28,6 @@ use wrack_history::{SmolStr, Value};
 use wrack_sim::{Reply, Request};
 
 design! {
-    /// Access control as a design.
     pub struct Access = DesignInfo {
         name: "access",
         codes: &["P32", "P43"],

@@ -24,7 +24,6 @@ use wrack_history::fact::Reported;
 use wrack_sim::{Idempotency, Request};
 
 design! {
-    /// The audit trail as a design.
     pub struct Audit = DesignInfo {
         name: "audit",
         codes: &["P39"],

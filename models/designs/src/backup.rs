@@ -30,7 +30,6 @@ use wrack_history::fact::Reported;
 use wrack_sim::{Reply, Request};
 
 design! {
-    /// Backup and restore as a design.
     pub struct Backup = DesignInfo {
         name: "backup",
         codes: &["P14", "P44", "P46"],

@@ -112,7 +112,6 @@ impl<D: Design> Bench<D> {
         self.call(|node, cx| node.on_message(request.client, message, cx))
     }
 
-    /// Fires a timer.
     pub fn fire(&mut self, timer: impl TimerCode) -> Sent<D> {
         self.call(|node, cx| node.on_timer(TimerCode::from_code(timer.code()), cx))
     }

@@ -27,7 +27,6 @@ use wrack_history::catalogue::NamedDoc;
 use wrack_sim::{Idempotency, Request};
 
 design! {
-    /// Change data capture as a design.
     pub struct Cdc = DesignInfo {
         name: "cdc",
         codes: &["P45"],

@@ -63,7 +63,6 @@ use replica::{Message, replica};
 pub(crate) use store::Behaviour;
 use tombstones::Expiry;
 
-/// Replicated data types as a design.
 pub struct Crdt;
 
 const INFO: DesignInfo = DesignInfo {

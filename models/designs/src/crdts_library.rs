@@ -16,7 +16,6 @@ use wrack_sim::{Cluster, Design, Flow, NodeId, Wire};
 
 use crate::crdt::{self, FACTS, FAILPOINTS, GOSSIP, Kind, Peer, REPLICAS, SITUATIONS, regions};
 
-/// The crate `crdts` as a design.
 pub struct CrdtsLibrary;
 
 const INFO: DesignInfo = DesignInfo {

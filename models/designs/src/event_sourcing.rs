@@ -32,7 +32,6 @@ use wrack_history::catalogue::NamedDoc;
 use wrack_sim::Reply;
 
 design! {
-    /// Event sourcing as a design.
     pub struct EventSourcing = DesignInfo {
         name: "event-sourcing",
         codes: &["P12", "P13"],

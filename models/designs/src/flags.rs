@@ -24,7 +24,6 @@ use wrack_history::catalogue::NamedDoc;
 use wrack_sim::Reply;
 
 design! {
-    /// Feature flags as a design.
     pub struct Flags = DesignInfo {
         name: "flags",
         codes: &["P34", "P47"],

@@ -24,7 +24,6 @@ use wrack_history::Fact;
 use wrack_history::catalogue::NamedDoc;
 
 design! {
-    /// A fleet of devices as a design.
     pub struct Fleet = DesignInfo {
         name: "fleet",
         codes: &["P36"],

@@ -30,7 +30,6 @@ use crate::crdt::{
     regions,
 };
 
-/// Multi-leader replication with last-writer-wins as a design.
 pub struct LastWriterWins;
 
 const INFO: DesignInfo = DesignInfo {

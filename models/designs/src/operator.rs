@@ -35,7 +35,6 @@ use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{NodeId, Reply, Request};
 
 design! {
-    /// The operator as a design.
     pub struct Operator = DesignInfo {
         name: "operator",
         codes: &["P25"],

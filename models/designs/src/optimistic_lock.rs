@@ -36,7 +36,6 @@ use wrack_history::{Fact, SmolStr};
 use wrack_sim::{Reply, Request};
 
 design! {
-    /// The optimistic lock as a design.
     pub struct OptimisticLock = DesignInfo {
         name: "optimistic-lock",
         codes: &["P02"],

@@ -49,7 +49,6 @@ mod relay;
 mod retry;
 
 design! {
-    /// The transactional outbox as a design.
     pub struct Outbox = DesignInfo {
         name: "outbox",
         codes: &["P09", "P11"],

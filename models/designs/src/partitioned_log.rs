@@ -43,7 +43,6 @@ use wrack_sim::chance::Digest;
 use wrack_sim::{NodeId, Reply, Request};
 
 design! {
-    /// The partitioned log as a design.
     pub struct PartitionedLog = DesignInfo {
         name: "partitioned-log",
         codes: &["P10"],

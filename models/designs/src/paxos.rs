@@ -42,7 +42,6 @@ use wrack_history::{SmolStr, Value};
 use wrack_sim::{NodeId, Reply, Request, Tag};
 
 design! {
-    /// Paxos as a design.
     pub struct Paxos = DesignInfo {
         name: "paxos",
         codes: &["P20"],

@@ -45,7 +45,6 @@ use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::{Idempotency, Reply, Request};
 
 design! {
-    /// Payments as a design.
     pub struct Payments = DesignInfo {
         name: "payments",
         codes: &["P11", "P38"],

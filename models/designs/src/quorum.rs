@@ -38,7 +38,6 @@ use wrack_history::{SmolStr, Value};
 use wrack_sim::{NodeId, Reply, Request, Tag};
 
 design! {
-    /// The quorum register as a design.
     pub struct Quorum = DesignInfo {
         name: "quorum",
         codes: &["P18"],

@@ -80,7 +80,6 @@ mod snapshot;
 mod stopping;
 mod storage;
 
-/// The Raft design.
 pub struct RaftDesign;
 
 impl Design for RaftDesign {
@@ -101,7 +100,6 @@ impl Design for RaftDesign {
 }
 
 wrack_sim::timers! {
-    /// The timers of a node.
     pub enum Timer {
         /// A follower has had no leader for an election timeout; a leader checks that a majority follows it.
         Election,

@@ -83,7 +83,6 @@ impl Design for RaftTikv {
 }
 
 wrack_sim::timers! {
-    /// The timers of a node.
     pub enum Timer {
         /// The next tick of the library's clock.
         Tick,

@@ -25,7 +25,6 @@ use wrack_history::{Fact, SmolStr, Value};
 use wrack_sim::Reply;
 
 design! {
-    /// The reconciler as a design.
     pub struct Reconciler = DesignInfo {
         name: "reconciler",
         codes: &["P26"],

@@ -22,7 +22,6 @@ use wrack_history::fact::Incident;
 use wrack_sim::{NodeId, Reply, Request};
 
 design! {
-    /// The regions as a design.
     pub struct Regions = DesignInfo {
         name: "regions",
         codes: &["P41"],

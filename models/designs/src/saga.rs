@@ -36,7 +36,6 @@ use wrack_history::{Fact, SmolStr};
 use wrack_sim::{Idempotency, Reply, Request};
 
 design! {
-    /// The saga as a design.
     pub struct Saga = DesignInfo {
         name: "saga",
         codes: &["P27"],

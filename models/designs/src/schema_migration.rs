@@ -29,7 +29,6 @@ use wrack_history::{SmolStr, Value};
 use wrack_sim::{Reply, Request};
 
 design! {
-    /// The migration as a design.
     pub struct SchemaMigration = DesignInfo {
         name: "schema-migration",
         codes: &["P33", "P42"],

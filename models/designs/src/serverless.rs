@@ -25,7 +25,6 @@ use wrack_history::fact::Incident;
 use wrack_sim::{Reply, Request};
 
 design! {
-    /// Serverless functions as a design.
     pub struct Serverless = DesignInfo {
         name: "serverless",
         codes: &["P35"],

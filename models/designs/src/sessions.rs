@@ -21,7 +21,6 @@ use wrack_history::catalogue::NamedDoc;
 use wrack_sim::{Reply, Request};
 
 design! {
-    /// Sessions as a design.
     pub struct WebSessions = DesignInfo {
         name: "sessions",
         codes: &["P31"],

@@ -41,7 +41,6 @@ mod owner;
 mod store;
 
 design! {
-    /// The single-writer design.
     pub struct SingleWriter = DesignInfo {
         name: "single-writer",
         codes: &["P01", "P22", "P23"],

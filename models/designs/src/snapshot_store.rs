@@ -42,7 +42,6 @@ use wrack_sim::{Reply, Request};
 use crate::micros::{Micro, micros};
 
 design! {
-    /// The design of the snapshot store.
     pub struct SnapshotStore = DesignInfo {
         name: "snapshot-store",
         title: "Snapshot store: transactions read a snapshot, and commit if it is still current",

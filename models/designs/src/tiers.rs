@@ -26,7 +26,6 @@ use wrack_history::catalogue::NamedDoc;
 use wrack_sim::{Reply, Request};
 
 design! {
-    /// The tiers as a design.
     pub struct Tiers = DesignInfo {
         name: "tiers",
         codes: &["P05"],

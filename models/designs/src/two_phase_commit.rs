@@ -38,7 +38,6 @@ mod coordinator;
 mod shard;
 
 design! {
-    /// The two-phase commit design.
     pub struct TwoPhaseCommit = DesignInfo {
         name: "two-phase-commit",
         codes: &["P28"],

@@ -36,7 +36,6 @@ use crate::authority::{Authority, PATIENCE_NS};
 use crate::evictable::{Entry, Evictable};
 
 design! {
-    /// The design of a write-through cache.
     pub struct WriteThrough = DesignInfo {
         name: "write-through",
         codes: &["P07"],

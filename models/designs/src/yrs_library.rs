@@ -20,7 +20,6 @@ use crate::crdt::{
     self, FACTS, FAILPOINTS, FORM, GOSSIP, Kind, Peer, REPLICAS, SITUATIONS, regions,
 };
 
-/// The crate `yrs` as a design.
 pub struct YrsLibrary;
 
 const INFO: DesignInfo = DesignInfo {

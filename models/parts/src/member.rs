@@ -58,7 +58,6 @@ impl Member {
         Self(Kind::Part(PartNode { deployment, id, process, open_calls, store }))
     }
 
-    /// A client with this plan.
     pub fn client(plan: ClientPlan) -> Self {
         Self(Kind::Client(Client::new(plan)))
     }

@@ -17,7 +17,6 @@ use crate::message::Call;
 use crate::process::Process;
 use crate::spans::id_of;
 
-/// A replica.
 struct Replica<'a> {
     process: &'a Process<'a>,
     service: &'a Service,

@@ -21,7 +21,6 @@ const GAP: usize = 2;
 /// How a piece of text is highlighted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Tone {
-    /// Not highlighted.
     #[default]
     Plain,
     /// A good result: green.
@@ -79,7 +78,6 @@ impl From<Verdict> for Tone {
 pub struct Span {
     /// The text, which has no control characters.
     pub text: String,
-    /// Its highlighting.
     pub tone: Tone,
     /// Whether people copy it, so that it must stay on one line.
     is_verbatim: bool,
@@ -147,7 +145,6 @@ impl Line {
         Self::from(" ".repeat(GAP)).join(self)
     }
 
-    /// Its parts.
     pub fn spans(&self) -> &[Span] {
         &self.spans
     }
@@ -202,17 +199,14 @@ pub struct Document {
 }
 
 impl Document {
-    /// Appends a line.
     pub fn push(&mut self, line: impl Into<Line>) {
         self.blocks.push(Block::Line(line.into()));
     }
 
-    /// Appends an empty line.
     pub fn blank(&mut self) {
         self.push("");
     }
 
-    /// Appends another document.
     pub fn append(&mut self, other: impl Into<Self>) {
         self.blocks.extend(other.into().blocks);
     }
@@ -243,7 +237,6 @@ impl Document {
         Self { blocks: blocks.collect() }
     }
 
-    /// Whether it has no lines and no tables.
     pub fn is_empty(&self) -> bool {
         self.blocks.is_empty()
     }

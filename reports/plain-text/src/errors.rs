@@ -18,7 +18,6 @@ pub struct Group {
     pub shape: String,
     /// The first one, and their number.
     pub errors: Errors,
-    /// The time of the first one.
     pub first_ns: u64,
     /// The members, beginning with that of the first one.
     pub members: Vec<NodeIndex>,

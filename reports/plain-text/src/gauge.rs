@@ -51,7 +51,6 @@ impl Gauge {
         }
     }
 
-    /// The unit of its values.
     pub fn unit(self) -> Unit {
         match self {
             Self::Backlog | Self::Queued | Self::Applied => Unit::Count,

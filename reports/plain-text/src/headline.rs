@@ -19,7 +19,6 @@ pub enum Headline {
 }
 
 impl Headline {
-    /// The headline of a run.
     pub fn of(run: &Run) -> Self {
         let objectives = run.slos.iter().map(|slo| match slo.met {
             Some(true) => Self::Valid,

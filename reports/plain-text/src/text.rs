@@ -180,7 +180,6 @@ pub fn case(scenario: &str, variant: &str) -> String {
     if variant == REFERENCE { scenario.into() } else { format!("{scenario} {variant}") }
 }
 
-/// The name of a node.
 pub fn node(run: &Run, node: NodeIndex) -> String {
     let name = run.nodes.get(usize::from(node));
     name.map_or_else(|| format!("node {node}"), |name| label(name))

@@ -22,7 +22,6 @@ impl Ticks {
         Self { step_ns: end_ns.div_ceil(most).max(SECOND), end_ns }
     }
 
-    /// The interval.
     pub fn step_ns(&self) -> u64 {
         self.step_ns
     }
@@ -32,7 +31,6 @@ impl Ticks {
         self.end_ns
     }
 
-    /// Number of sampling times.
     pub fn count(&self) -> usize {
         self.end_ns.div_ceil(self.step_ns) as usize + 1
     }

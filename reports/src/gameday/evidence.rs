@@ -45,7 +45,6 @@ struct Row {
 }
 
 impl Evidence {
-    /// The evidence of a step's run.
     pub fn new(observation: &Observation, charts: &Charts, exercise: &Exercise) -> Self {
         let offered = exercise.actions.iter().filter(|action| action.has_button);
         let mut actions = Vec::from_iter(offered.map(|action| action.title.clone()));

@@ -9,7 +9,6 @@ use super::play::Charts;
 /// What the pages of a game day show of one run.
 #[derive(Clone)]
 pub struct Recording {
-    /// Its charts.
     pub charts: Charts,
     /// Its metrics, each with its name.
     pub figures: Vec<(String, Figure)>,
@@ -29,7 +28,6 @@ pub struct Figure {
 }
 
 impl Figure {
-    /// A value with its note.
     pub fn new(value: impl Into<String>, note: impl Into<String>) -> Self {
         Self { value: value.into(), note: note.into() }
     }

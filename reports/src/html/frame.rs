@@ -116,7 +116,6 @@ pub enum Stylesheet {
 }
 
 impl Stylesheet {
-    /// The name of the file.
     pub const fn file_name(self) -> &'static str {
         match self {
             Self::Run => "wrack-run.css",
@@ -125,7 +124,6 @@ impl Stylesheet {
         }
     }
 
-    /// The content of the file.
     pub fn text(self) -> String {
         let kind = match self {
             Self::Run => "run",

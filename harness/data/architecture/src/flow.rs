@@ -16,7 +16,6 @@ pub struct EndpointId {
 /// How one request changes a store, a cache that holds data of its own, a queue or an external dependency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// The part that changes.
     pub part: PartId,
     /// Whether it happens behind a queue, so that the response does not wait for it.
     pub is_async: bool,
@@ -59,7 +58,6 @@ impl<'a> Flows<'a> {
     /// Chains of calls are followed no further than this.
     pub const DEPTH_MAX: usize = 50;
 
-    /// The flows between these parts.
     pub fn new(parts: &'a [Part]) -> Self {
         Self { parts, known: BTreeMap::new(), path: Vec::new() }
     }

@@ -7,7 +7,6 @@ use crate::PartId;
 /// A key that the file leaves to Wrack.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Guess {
-    /// Where it applies.
     pub place: GuessPlace,
     /// The dotted path under which the file can state it.
     pub path: String,
@@ -16,7 +15,6 @@ pub struct Guess {
 /// A key, and the place in an architecture where it applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct GuessPlace {
-    /// The key.
     pub key: GuessedKey,
     /// The part whose nodes use it.
     pub part: PartId,

@@ -18,7 +18,6 @@ pub enum Latency {
 }
 
 impl Latency {
-    /// No time at all.
     pub const ZERO: Self = Self::Delay(Delay::constant(0));
 
     /// The duration at a share of measured quantiles. The share is in millionths, and below 1,000,000.

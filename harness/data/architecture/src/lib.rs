@@ -47,7 +47,6 @@ pub struct Architecture {
     pub entries: Vec<PartId>,
     /// The endpoints that users call.
     pub endpoints: Vec<PublicEndpoint>,
-    /// The values that Wrack has guessed.
     pub guesses: Vec<Guess>,
     /// Its roles, controls and failpoints, and the faults that a search injects, in the form that designs use.
     pub info: &'static DesignInfo,
@@ -56,12 +55,10 @@ pub struct Architecture {
 }
 
 impl Architecture {
-    /// The part with this id.
     pub fn part(&self, id: PartId) -> &Part {
         &self.parts[id.0]
     }
 
-    /// The id of the part with this name.
     pub fn part_named(&self, name: &str) -> Option<PartId> {
         self.parts.iter().position(|part| part.name == name).map(PartId)
     }
@@ -76,7 +73,6 @@ impl Architecture {
         &self.nodes[usize::from(part.nodes.start)..usize::from(part.nodes.end)]
     }
 
-    /// The public endpoint with this name.
     pub fn endpoint(&self, name: &str) -> Option<&PublicEndpoint> {
         self.endpoints.iter().find(|endpoint| endpoint.name == name)
     }

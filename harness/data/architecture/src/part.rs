@@ -21,18 +21,15 @@ pub struct Part {
     pub admission: Admission,
     /// The cost of a request. Each endpoint of a service has its own.
     pub cost: Cost,
-    /// What it is.
     pub kind: PartKind,
 }
 
-/// The kinds of parts, with what is particular to each.
 #[derive(Clone, Debug)]
 pub enum PartKind {
     /// A service in which each endpoint only forwards its requests.
     Balancer(Service),
     /// A stateless service.
     Service(Service),
-    /// A cache.
     Cache(Cache),
     /// A durable queue.
     Queue(Queue),
@@ -60,7 +57,6 @@ pub struct Admission {
     pub rate_per_kilosecond: Option<u64>,
 }
 
-/// The settings of a cache.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cache {
     /// How long an entry lives.
@@ -73,7 +69,6 @@ pub struct Cache {
     pub is_warm: bool,
 }
 
-/// The settings of a queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Queue {
     /// When an event is delivered again if its consumer does not report back.
@@ -110,7 +105,6 @@ impl Part {
         }
     }
 
-    /// Its settings, if it is a store.
     pub fn store(&self) -> Option<&Store> {
         if let PartKind::Store(store) = &self.kind { Some(store) } else { None }
     }

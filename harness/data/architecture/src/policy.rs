@@ -27,7 +27,6 @@ impl CallPolicy {
     /// How often such a call checks its connection. This is TCP's first retransmission timeout (RFC 6298).
     pub const KEEP_ALIVE_NS: u64 = SECOND;
 
-    /// The timeout of an attempt, if it has one.
     pub fn timeout_ns(&self) -> Option<u64> {
         Some(self.retries.timeout_ns).filter(|ns| *ns != Self::NO_TIMEOUT)
     }
@@ -93,7 +92,6 @@ pub enum Balancing {
 }
 
 impl Balancing {
-    /// All policies.
     pub const ALL: [Self; 4] = [Self::RoundRobin, Self::LeastRequests, Self::Random, Self::Hash];
     /// Their names in files.
     pub const NAMES: [&str; 4] = ["round-robin", "least-requests", "random", "hash"];
@@ -117,7 +115,6 @@ pub struct HealthCheck {
     pub every_ns: u64,
     /// Whether that interval begins when a check ends, and not when it starts.
     pub counts_from_end: bool,
-    /// The time limit of a check.
     pub timeout_ns: u64,
     /// How many failed checks in a row take a replica out of rotation.
     pub failures: u32,

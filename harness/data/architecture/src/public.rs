@@ -7,7 +7,6 @@ use crate::{Change, Part, PartId};
 /// An endpoint that users call. Its name is the function of their operations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PublicEndpoint {
-    /// Its name.
     pub name: SmolStr,
     /// The part whose value it returns. An endpoint that changes something returns nothing.
     pub returns: Option<PartId>,
@@ -22,7 +21,6 @@ pub struct PublicEndpoint {
 /// A guarantee that an endpoint promises about one part.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EndpointPromise {
-    /// The code of the guarantee.
     pub code: &'static str,
     /// Its bounds.
     pub settings: Settings,
@@ -34,7 +32,6 @@ impl PublicEndpoint {
     /// The result of a request that succeeded without its value, because an optional step failed or was skipped.
     pub const NO_VALUE: &str = "no value";
 
-    /// Whether it changes nothing.
     pub fn only_reads(&self) -> bool {
         self.changes.is_empty()
     }

@@ -7,7 +7,6 @@ use crate::{CallPolicy, Cost, Latency, Link, PartId};
 /// A stateless service or a balancer.
 #[derive(Clone, Debug, Default)]
 pub struct Service {
-    /// Its endpoints.
     pub endpoints: Vec<Endpoint>,
     /// The links that its calls use.
     pub links: Vec<Link>,
@@ -31,9 +30,7 @@ pub struct Scaling {
 /// One kind of work that a service does.
 #[derive(Clone, Debug)]
 pub struct Endpoint {
-    /// Its name.
     pub name: SmolStr,
-    /// What starts it.
     pub trigger: Trigger,
     /// Its own work, which comes before its steps.
     pub cost: Cost,
@@ -43,7 +40,6 @@ pub struct Endpoint {
     pub returns: Option<PartId>,
 }
 
-/// What starts an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trigger {
     /// A call, or the request of a user.
@@ -62,12 +58,10 @@ pub enum Trigger {
     },
 }
 
-/// A step of an endpoint.
 #[derive(Clone, Debug)]
 pub struct Step {
     /// A number that no other step of the architecture has.
     pub id: u32,
-    /// What it does.
     pub action: Action,
     /// The share of requests that take it, in millionths.
     pub share_per_million: u32,
@@ -81,7 +75,6 @@ pub struct Step {
     pub is_optional: bool,
 }
 
-/// What a step does.
 #[derive(Clone, Debug)]
 pub enum Action {
     /// It calls another part.

@@ -78,9 +78,7 @@ fn primary_and_replicas(settings: &Settings) -> Vec<SmolStr> {
 /// A reference design that holds the data of an architecture.
 #[derive(Clone, Debug)]
 pub struct Store {
-    /// The design.
     pub design: &'static DesignInfo,
-    /// The name of its variant.
     pub variant: SmolStr,
     /// Its parameters, including defaults.
     pub settings: Settings,
@@ -123,7 +121,6 @@ impl Store {
         ["RAFT", "SEC", "SPLIT"].into_iter().filter(move |code| guarantees.contains(code))
     }
 
-    /// Whether it is a [`PRIMARY_REPLICA`] store.
     pub fn is_primary_replica(&self) -> bool {
         self.design.name == PRIMARY_REPLICA.name
     }

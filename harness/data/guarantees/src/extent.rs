@@ -66,7 +66,6 @@ pub struct Violated<'a> {
     pub judgement: &'a Judgement,
     /// The history with its recorded times.
     pub history: &'a History,
-    /// The faults of the run.
     pub faults: &'a [ResolvedFault],
 }
 

@@ -167,25 +167,16 @@ pub enum Effect {
 /// The reason why a model cannot judge a history.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ModelError {
-    /// There is no model of this name.
     #[error("there is no model \"{0}\": see `{program} list models`", program = shell::program())]
     NoModel(String),
     /// The model does not accept this initial value.
     #[error("the model {model} does not accept the initial value {initial}{}", settings(model))]
-    WrongInitial {
-        /// The model's name.
-        model: &'static str,
-        /// The requested initial value.
-        initial: Value,
-    },
-    /// The model has no such function.
+    WrongInitial { model: &'static str, initial: Value },
     #[error("operation {operation}: the model {model} has no function \"{function}\"")]
     UnknownFunction {
         /// The id of the operation.
         operation: u64,
-        /// The name of the model.
         model: &'static str,
-        /// The requested function.
         function: String,
     },
     /// An argument or result is of the wrong kind.
@@ -193,7 +184,6 @@ pub enum ModelError {
     WrongValue {
         /// The id of the operation.
         operation: u64,
-        /// The function of the operation.
         function: String,
         /// A description of the valid values.
         wanted: &'static str,
@@ -386,7 +376,6 @@ pub fn replay<'a, M: Model>(
 
 /// An action for a model whose name is known only at run time.
 pub trait Visitor {
-    /// The result of the action.
     type Output;
 
     /// Runs the action for the model `M`; `new` creates new values of it.
@@ -438,7 +427,6 @@ models! {
     unordered_queue::UnorderedQueue,
 }
 
-/// The model of this name.
 pub fn by_name(name: &str) -> Option<&'static ModelInfo> {
     ALL.iter().copied().find(|info| info.name == name)
 }

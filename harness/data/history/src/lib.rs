@@ -3,6 +3,8 @@
 //! This crate is the bottom layer and depends on no simulator, checker or terminal. A history that
 //! was recorded elsewhere has the same type as one from the simulator.
 
+#![warn(missing_docs)]
+
 pub mod account;
 pub mod action;
 pub mod alert;

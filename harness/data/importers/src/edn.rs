@@ -85,7 +85,6 @@ impl<'f> Reader<'f> {
         self.next_word() == self.bytes.len()
     }
 
-    /// The next value.
     pub fn value(&mut self) -> Result<Value, Stop> {
         loop {
             let at = self.next_word();

@@ -106,7 +106,6 @@ const UNITS: [(&str, u64); 14] = [
 ];
 
 impl Field {
-    /// All fields.
     pub fn all() -> impl Iterator<Item = Self> {
         NAMES.iter().map(|(field, ..)| *field)
     }

@@ -27,7 +27,6 @@ pub enum Notation {
 pub struct Form<'f> {
     /// The position of its first byte.
     pub place: Place,
-    /// Its text.
     pub text: &'f str,
 }
 

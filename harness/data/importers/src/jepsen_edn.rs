@@ -142,7 +142,6 @@ fn renamed<'k>(key: &'k str, columns: &mut Columns, form: Form<'_>) -> Result<&'
     })
 }
 
-/// Reads the type of an event.
 pub fn read_kind(reader: &mut Reader<'_>) -> Result<Kind, Stop> {
     let at = reader.next_word();
     let kind = match reader.required_token()? {

@@ -91,7 +91,6 @@ pub const ALL: &[&Format] = &[
 /// The page about recording a history in any language, in Markdown.
 pub const RECORDING: &str = include_str!(concat!("../", env!("CARGO_PKG_README")));
 
-/// The format of this name.
 pub fn by_name(name: &str) -> Option<&'static Format> {
     ALL.iter().find(|format| format.name == name).copied()
 }
@@ -232,19 +231,16 @@ impl From<Imported> for Recording {
     }
 }
 
-/// Why a history could not be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ImportError {
     /// The content of the file is invalid.
     #[error("{path}:{line}:{column}: {reason}{}", Suggested(suggestion.as_deref()))]
     Malformed {
-        /// The file.
         path: String,
         /// From 1; in a compressed file, the line of the decompressed text.
         line: u64,
         /// From 1, in bytes.
         column: u64,
-        /// What is wrong.
         reason: String,
         /// How to correct it.
         suggestion: Option<String>,
@@ -252,9 +248,7 @@ pub enum ImportError {
     /// An error of the operating system.
     #[error("cannot read {path}: {error}")]
     Io {
-        /// The file.
         path: String,
-        /// The cause.
         #[source]
         error: io::Error,
     },
@@ -493,7 +487,6 @@ fn recognise(source: &mut Source<'_>) -> Result<&'static Format, Stop> {
 /// Largest number of characters of a line in an error.
 const SHOWN_MAX: usize = 40;
 
-/// Whether a text contains `part`.
 fn contains(head: &[u8], part: &str) -> bool {
     memchr::memmem::find(head, part.as_bytes()).is_some()
 }

@@ -34,7 +34,6 @@ pub struct Transaction {
     pub micros: Vec<Value>,
 }
 
-/// Creates a micro-operation.
 pub fn micro(function: &'static str, key: Value, value: Value) -> Value {
     Value::list([Value::Text(SmolStr::new_static(function)), key, value])
 }

@@ -239,7 +239,6 @@ impl Abilities {
 }
 
 impl System {
-    /// What Wrack can do with it.
     pub fn abilities(&self) -> &'static Abilities {
         self.abilities_if(self.is_supervised)
     }

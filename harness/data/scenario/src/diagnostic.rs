@@ -106,7 +106,6 @@ impl Diagnostics {
         &self.list
     }
 
-    /// The number of diagnostics.
     pub fn len(&self) -> usize {
         self.list.len()
     }

@@ -260,7 +260,6 @@ impl<'a> Fields<'a> {
         entries
     }
 
-    /// Adds a mistake to the findings.
     pub fn report(&self, mistake: ParseError) {
         self.findings.report(mistake);
     }

@@ -17,12 +17,10 @@ pub(crate) struct Findings {
 }
 
 impl Findings {
-    /// Adds a mistake.
     pub fn report(&self, mistake: ParseError) {
         self.mistakes.borrow_mut().push(mistake);
     }
 
-    /// Adds these mistakes.
     pub(crate) fn report_all(&self, mistakes: impl IntoIterator<Item = ParseError>) {
         self.mistakes.borrow_mut().extend(mistakes);
     }
@@ -39,7 +37,6 @@ impl Findings {
         self.defaults.borrow_mut().push((path, text));
     }
 
-    /// The number of mistakes so far.
     pub fn count(&self) -> usize {
         self.mistakes.borrow().len()
     }

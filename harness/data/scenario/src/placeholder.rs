@@ -11,7 +11,6 @@ pub enum Piece<'a> {
     Name(&'a str),
     /// A template that is filled in for each member.
     Each {
-        /// The template.
         template: &'a str,
         /// The text between two members.
         separator: &'a str,

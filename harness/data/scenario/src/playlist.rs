@@ -51,7 +51,6 @@ pub struct Playlist {
     pub title: String,
     /// What the team wants to learn.
     pub objective: String,
-    /// The roles of the team.
     pub roles: Vec<Role>,
     /// What must hold before the first fault is injected.
     pub checks: Vec<Check>,
@@ -66,7 +65,6 @@ pub struct Playlist {
 /// The stages of a runbook, in their order.
 const STAGES: [&str; 4] = ["triage", "containment", "diagnosis", "recovery"];
 
-/// A role of the team.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Role {
     /// `facilitator`, `on call` …
@@ -80,18 +78,14 @@ pub struct Role {
 /// A scenario with a variant and seeds.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// The scenario.
     pub scenario: Scenario,
-    /// The variant to run.
     pub variant: Expectation,
-    /// The seeds.
     pub seeds: Range<u64>,
 }
 
 /// A condition that must hold before the first fault is injected.
 #[derive(Clone, Debug)]
 pub struct Check {
-    /// What is checked.
     pub title: String,
     /// The run that must be as expected; `None` if the team checks the condition.
     pub plan: Option<Plan>,
@@ -100,7 +94,6 @@ pub struct Check {
 /// One step of the day.
 #[derive(Clone, Debug)]
 pub struct Step {
-    /// The title.
     pub title: String,
     /// The runs.
     pub plan: Plan,
@@ -119,7 +112,6 @@ pub struct Step {
 /// A signal that the team should see.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Signal {
-    /// The signal.
     pub sign: Sign,
     /// For alerts: the maximum time from the first fault to the alert, in nanoseconds.
     pub within_ns: Option<u64>,
@@ -144,7 +136,6 @@ impl Signal {
 /// A condition that ends the day early.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stop {
-    /// The condition.
     pub sign: Sign,
     /// The reason; empty if the file does not give one.
     pub because: String,

@@ -57,22 +57,17 @@ impl Default for Policy {
 /// A known anomaly that is accepted until a certain day.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Allowance {
-    /// The scenario's name.
     pub scenario: String,
-    /// The variant's name.
     pub variant: SmolStr,
     /// The finding's name: `LIN`, `slo availability`, `missed LIN`.
     pub finding: String,
-    /// Why it is accepted.
     pub because: String,
     /// The last day on which it is accepted.
     pub until: Date,
 }
 
-/// A calendar day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Date {
-    /// The year.
     pub year: u16,
     /// The month, from 1.
     pub month: u8,
@@ -100,7 +95,6 @@ impl std::str::FromStr for Date {
 /// By how much a metric may be worse than the baseline: the sum of ratio and floor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tolerance {
-    /// The metric's name.
     pub metric: SmolStr,
     /// Relative to the baseline's value, in millionths.
     pub ratio_per_million: u32,

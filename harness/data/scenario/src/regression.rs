@@ -41,7 +41,6 @@ pub struct Rate {
 pub struct CallSite {
     /// Its failpoint: `place:0c7e51aa`.
     pub point: SmolStr,
-    /// The name of the program.
     pub program: SmolStr,
     /// What the program does there.
     pub act: Act,
@@ -73,7 +72,6 @@ pub enum Notice {
 }
 
 impl Notice {
-    /// Its words.
     pub fn text(&self) -> &str {
         let (Self::Found(text) | Self::Fixed(text) | Self::Warning(text) | Self::Doubt(text)) =
             self;

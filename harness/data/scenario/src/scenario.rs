@@ -61,14 +61,12 @@ pub struct Scenario {
     pub notices: Vec<Notice>,
     /// Moments from which other seeds determine a run.
     pub branches: Vec<Branch>,
-    /// The design's name.
     pub design: SmolStr,
     /// The running system that is tested in the place of a design.
     pub subject: Option<Arc<Subject>>,
     /// The architecture that is tested in the place of a design.
     #[serde(skip)]
     pub architecture: Option<Arc<Architecture>>,
-    /// The design's parameters.
     pub parameters: Settings,
     /// The names of its nodes.
     pub nodes: Vec<SmolStr>,
@@ -154,7 +152,6 @@ pub struct Scenario {
 /// A named set of changes to a scenario. [`Override::alternative`] chooses it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alternative {
-    /// Its name.
     pub name: String,
     /// Its title, or else its name.
     pub title: String,
@@ -303,7 +300,6 @@ pub struct Patience {
 /// The expected result of a variant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expectation {
-    /// The variant.
     pub variant: SmolStr,
     /// The anomaly that must be found; `None` if the variant must be valid.
     pub anomaly: Option<SmolStr>,
@@ -341,13 +337,10 @@ impl Expectation {
 /// An anomaly that follows from another, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Follow {
-    /// Its code.
     pub code: SmolStr,
-    /// Why it follows.
     pub because: String,
 }
 
-/// How long the phases last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PhaseLengths {
     /// The fault phase: clients run operations and faults are injected, in nanoseconds.
@@ -359,7 +352,6 @@ pub struct PhaseLengths {
 /// A guarantee with its bounds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Promise {
-    /// Its code.
     pub code: SmolStr,
     /// Its bounds.
     pub settings: Settings,

@@ -84,7 +84,6 @@ pub(crate) struct Scope<'a> {
 /// A variant whose parameters change the set of nodes.
 #[derive(Clone)]
 pub(crate) struct Resized {
-    /// Its name.
     pub variant: SmolStr,
     /// The position of these parameters.
     pub span: Span,

@@ -29,10 +29,8 @@ pub(crate) fn accepts_deadline(metric: MetricId) -> bool {
     has_deadline(metric) || metric == MetricId::Recovery
 }
 
-/// A service level objective.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Objective {
-    /// What it measures.
     pub metric: MetricId,
     /// The function to measure; all functions if absent.
     pub function: Option<SmolStr>,
@@ -41,7 +39,6 @@ pub struct Objective {
     pub deadline_ns: Option<u64>,
     /// For durations that a run measures many times: the quantile, in millionths.
     pub quantile_per_million: u32,
-    /// The limit.
     pub bound: Bound,
     /// For `availability`: judges slices of time instead of operations.
     pub slices: Option<Slices>,
@@ -169,7 +166,6 @@ impl Alerting {
     }
 }
 
-/// The limit of an objective.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bound {
     /// At least this share, in millionths.

@@ -95,7 +95,6 @@ pub(crate) const NO_RESTART: &str = "no";
 /// A system that replaces the design of a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subject {
-    /// The system.
     pub system: System,
     /// Whether each member gets an isolated host, if Wrack starts them.
     pub is_isolated: bool,
@@ -247,7 +246,6 @@ pub struct Kind {
     pub upgrade: Option<String>,
     /// The TCP ports at which clients and other members reach a member. Without isolated hosts, proxies carry them.
     pub ports: Vec<u16>,
-    /// Environment variables of the members.
     pub environment: BTreeMap<String, String>,
     /// Files that are written before a member starts, by their paths.
     pub files: BTreeMap<String, String>,
@@ -404,7 +402,6 @@ impl System {
             || (is_started && self.kinds.iter().all(|kind| !kind.ports.is_empty()))
     }
 
-    /// The kind of a member.
     pub fn kind_of(&self, member: usize) -> &Kind {
         let kind = self.kinds.iter().find(|kind| kind.members.contains(&member));
         kind.expect("every member has a kind")

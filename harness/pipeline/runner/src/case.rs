@@ -24,11 +24,9 @@ const MEASURED_OPERATIONS_MIN: u64 = 2 * LAG_CHART_OPERATIONS_MAX as u64;
 /// A variant of a scenario, over the design that the scenario names.
 #[derive(Clone, Copy)]
 pub struct Case<'a> {
-    /// The scenario.
     pub scenario: &'a Scenario,
     /// Its design, and the engine that runs the nodes.
     pub design: &'a DesignEntry,
-    /// The variant to run.
     pub variant: &'a Expectation,
 }
 

@@ -47,9 +47,7 @@ pub struct Catalogue {
 /// A design that can be run, independent of its type.
 #[derive(Clone)]
 pub struct DesignEntry {
-    /// Its description.
     pub info: &'static DesignInfo,
-    /// Runs it.
     pub execute: fn(&RunRequest<'_>) -> Record,
     /// Runs it, and judges the record. Real programs are judged by more than their guarantees.
     pub(crate) execute_and_judge: fn(&RunRequest<'_>) -> JudgedRecord,
@@ -91,7 +89,6 @@ impl Own {
         all
     }
 
-    /// The workload of this name.
     pub fn workload(&self, name: &str) -> Option<&'static Entry> {
         /// No design can run it, so it is not listed.
         static OF_SYSTEMS: Entry = Entry {
@@ -109,7 +106,6 @@ impl Own {
         all
     }
 
-    /// The guarantee of this code.
     pub fn guarantee(&self, code: &str) -> Option<&'static Guarantee> {
         self.each_guarantee().find(|guarantee| guarantee.info.code == code)
     }
@@ -266,7 +262,6 @@ impl Catalogue {
         self
     }
 
-    /// The design of this name.
     pub fn get(&self, name: &str) -> Option<&DesignEntry> {
         self.designs.iter().find(|entry| entry.info.name == name)
     }

@@ -26,7 +26,6 @@ use crate::{architecture, timing};
 pub struct ClientSet {
     /// Names of the nodes, followed by those of the clients.
     pub names: Vec<SmolStr>,
-    /// The plan of each client.
     pub clients: Vec<ClientPlan>,
     /// The clients that make the final reads, as indices of `names`.
     pub readers: Range<u16>,

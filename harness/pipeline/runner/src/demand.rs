@@ -13,7 +13,6 @@ use crate::timing;
 
 const MILLION: u64 = 1_000_000;
 
-/// The demand of a run of this scenario.
 pub(crate) fn from_run(scenario: &Scenario, run: &Run) -> Demand {
     let pacing = match scenario.workload.pace {
         Pace::Closed => Pacing::Closed,

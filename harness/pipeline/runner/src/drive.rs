@@ -244,7 +244,6 @@ enum EarlyEnd {
     Doubt(Doubt),
 }
 
-/// A run in progress.
 struct RunState<'a> {
     request: &'a RunRequest<'a>,
     driver: Box<dyn Driver>,

@@ -32,7 +32,6 @@ pub(crate) const OVERLAPPED: &str = "a client's change completed after the final
 
 /// A record with the judgement of each guarantee.
 pub struct JudgedRecord {
-    /// What happened in the run.
     pub record: Record,
     /// Empty if the record is void.
     pub judgements: Vec<Judgement>,
@@ -149,7 +148,6 @@ pub fn applies(guarantee: &Guarantee, scenario: &Scenario, design: &DesignEntry)
     guarantee.applies(workload.expect("the reader knows the workload").info.model, &functions)
 }
 
-/// Judges a record by each of these guarantees.
 pub fn judge(
     request: &RunRequest<'_>,
     promises: &[(SmolStr, Settings)],

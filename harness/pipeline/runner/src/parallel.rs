@@ -10,7 +10,6 @@ pub fn limit(threads: usize) -> Result<(), String> {
     pool.build_global().map_err(|error| error.to_string())
 }
 
-/// The number of threads.
 pub fn threads() -> usize {
     rayon::current_num_threads()
 }

@@ -66,7 +66,6 @@ pub struct Record {
 pub struct Observed<'a> {
     /// The operations of the clients.
     pub history: &'a History,
-    /// The facts that the nodes recorded.
     pub facts: &'a [FactRecord],
     /// Names of nodes, followed by those of clients.
     pub names: &'a [SmolStr],

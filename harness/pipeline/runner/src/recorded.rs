@@ -65,7 +65,6 @@ pub struct CheckOptions<'a> {
     pub watch: Option<&'a dyn Fn(Progress<'_>)>,
 }
 
-/// The progress of a check.
 pub enum Progress<'a> {
     /// This guarantee is judged next.
     Judging(&'a str),

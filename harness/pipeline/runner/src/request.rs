@@ -11,16 +11,13 @@ use crate::catalogue::DesignEntry;
 use crate::judge::JudgedRecord;
 use crate::record::Record;
 
-/// A run to execute.
 #[derive(Clone, Copy)]
 pub struct RunRequest<'a> {
     /// The scenario, with what its swarm drew.
     pub scenario: &'a Scenario,
     /// What is tested.
     pub design: &'a DesignEntry,
-    /// The variant to run.
     pub variant: &'a Expectation,
-    /// The seed.
     pub seed: u64,
     /// The part of the trace to keep.
     pub trace: TraceLevel,
@@ -111,12 +108,10 @@ impl<'a> RunRequest<'a> {
         (self.design.execute)(self)
     }
 
-    /// Executes the run, and judges its record.
     pub fn execute_and_judge(&self) -> JudgedRecord {
         (self.design.execute_and_judge)(self)
     }
 
-    /// The workload of the scenario.
     pub fn workload(&self) -> &'static wrack_sim::workloads::Entry {
         let name = &self.scenario.workload.name;
         self.design.own.workload(name).expect("the reader knows the workload")

@@ -217,7 +217,6 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// The coverage of a scenario with this design.
     pub fn new(scenario: &Scenario, design: &DesignInfo) -> Self {
         let situations = design.situations.iter().map(|one| SmolStr::new_static(one.name));
         let drawn = scenario.swarm.as_ref();

@@ -28,9 +28,7 @@ use crate::tally::RunRecord;
 /// The outcome of a variant over many seeds.
 #[derive(Clone, Debug)]
 pub struct Group {
-    /// The scenario's name.
     pub scenario: String,
-    /// The variant's name.
     pub variant: String,
     /// `valid`, or the code of the expected anomaly.
     pub expected: String,
@@ -422,12 +420,9 @@ impl Group {
     }
 }
 
-/// The summary of a group.
 #[derive(Clone, Debug, Serialize)]
 pub struct GroupSummary {
-    /// The scenario's name.
     pub scenario: String,
-    /// The variant's name.
     pub variant: String,
     /// `valid`, or the code of the expected anomaly.
     pub expected: String,
@@ -443,7 +438,6 @@ pub struct GroupSummary {
     pub seeds: u64,
     /// The share of seeds with the expected result.
     pub share: f64,
-    /// Whether the group is as expected.
     pub as_expected: bool,
     /// What became of each thing that the scenario asks for.
     pub account: Account,

@@ -60,7 +60,6 @@ pub struct GroupReport {
     /// The summary that every group has.
     #[serde(flatten)]
     pub summary: GroupSummary,
-    /// The result of the group.
     #[serde(skip)]
     pub standing: Standing,
     /// Seeds whose run is not as expected, in order.
@@ -123,11 +122,8 @@ impl GroupReport {
 /// A broken guarantee or assertion, with every seed that shows it.
 #[derive(Clone, Debug, Serialize)]
 pub struct SignatureReport {
-    /// The scenario's name.
     pub scenario: String,
-    /// The variant's name.
     pub variant: String,
-    /// The anomaly's code.
     pub code: SmolStr,
     /// The functions of the operations that show it in the example. Of an assertion, its name.
     pub shape: SmolStr,

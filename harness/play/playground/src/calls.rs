@@ -36,7 +36,6 @@ struct Choice {
     seed: String,
 }
 
-/// The state of one instance of the module.
 #[derive(Default)]
 pub struct Playground {
     sandbox: Option<Sandbox>,

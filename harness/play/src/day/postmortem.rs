@@ -14,7 +14,6 @@ use crate::score::{self, Impact, Score};
 
 /// The post-mortem of a day. It is displayed as an HTML page.
 pub struct Postmortem {
-    /// The title of the day.
     pub title: String,
     /// What the team wanted to learn.
     pub objective: String,
@@ -77,7 +76,6 @@ pub struct PlayedStep {
 }
 
 impl Postmortem {
-    /// The post-mortem as Markdown.
     pub fn markdown(&self) -> String {
         self.page().markdown()
     }

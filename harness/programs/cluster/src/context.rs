@@ -134,7 +134,6 @@ impl SystemContext {
         }))
     }
 
-    /// This context with another workload.
     pub(crate) fn with_workload(&self, workload: &Workload) -> Self {
         Self(Arc::new(Inner { workload: workload.clone(), ..Inner::clone(&self.0) }))
     }

@@ -85,7 +85,6 @@ type TestThread = JoinHandle<Result<test_suite::SuiteRuns, String>>;
 pub struct Visited {
     /// Why it did not end by itself, if so. What it writes goes to the console.
     pub output: String,
-    /// Whether it succeeded.
     pub is_ok: bool,
 }
 

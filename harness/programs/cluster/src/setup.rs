@@ -61,7 +61,6 @@ pub struct Patience {
 pub struct Workload {
     /// The name of its model.
     pub model: SmolStr,
-    /// Its settings.
     pub settings: Settings,
     /// All its keys; at least one.
     pub keys: Vec<SmolStr>,

@@ -10,7 +10,6 @@ pub(crate) const KIND_MAX: usize = 250;
 /// The address plan: members have 10.77.0.1 and following, clients have 10.77.1.1 and following.
 #[derive(Clone, Copy)]
 pub(crate) struct Plan {
-    /// The number of hosts.
     pub hosts: usize,
     /// The number of members, which are the first hosts.
     pub servers: usize,

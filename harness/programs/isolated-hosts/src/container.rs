@@ -34,7 +34,6 @@ pub struct Container {
 /// The result of a health check.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Checked {
-    /// Its exit code.
     pub code: u8,
     /// The end of what it wrote.
     pub output: String,
@@ -47,7 +46,6 @@ pub struct Shown {
     pub real: PathBuf,
     /// Its path in the container.
     pub at: PathBuf,
-    /// Whether the program cannot change it.
     pub is_read_only: bool,
 }
 
@@ -63,7 +61,6 @@ impl Shown {
 pub struct User {
     /// 0 for root.
     pub id: u32,
-    /// The id of the group.
     pub group: u32,
     /// The value of `HOME`.
     pub home: String,

@@ -50,7 +50,6 @@ pub fn overlay(_: &Path, _: &Path) -> io::Result<PathBuf> {
 /// Cannot be created on this system.
 pub struct Hosts(Infallible);
 
-#[allow(missing_docs, reason = "as on Linux, but never called")]
 impl Hosts {
     pub fn new(_: u64, _: &[SmolStr], _: usize, _: &Environment) -> io::Result<Self> {
         unsupported()
@@ -136,7 +135,6 @@ impl Hosts {
 /// Cannot be created on this system.
 pub struct Disk(Infallible);
 
-#[allow(missing_docs, reason = "as on Linux, but never called")]
 impl Disk {
     pub fn mount(_: &Path) -> io::Result<Self> {
         unsupported()
@@ -158,7 +156,6 @@ impl Disk {
 /// Cannot be created on this system.
 pub struct Process(Infallible);
 
-#[allow(missing_docs, reason = "as on Linux, but never called")]
 impl Process {
     pub fn start(hosts: &Hosts, _: NodeId, _: &Program, _: impl Into<Stdio>) -> io::Result<Self> {
         match hosts.0 {}

@@ -112,7 +112,6 @@ impl Hosts {
         &self.names
     }
 
-    /// The address of a host.
     pub fn address(&self, host: NodeId) -> Ipv4Addr {
         self.plan.address(host)
     }

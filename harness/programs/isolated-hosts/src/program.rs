@@ -45,7 +45,6 @@ impl Program {
         Self { argv, environment, folder: folder.into(), shares, replaced, working, names }
     }
 
-    /// Adds arguments.
     pub fn args(mut self, arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Self {
         self.argv.extend(arguments.into_iter().map(|argument| argument.as_ref().to_owned()));
         self

@@ -14,9 +14,7 @@ const BYTES_MAX: usize = 128 << 20;
 pub struct Tapped {
     /// When it arrived, in nanoseconds since the tap was opened.
     pub ns: u64,
-    /// Its sender.
     pub from: NodeId,
-    /// Its receiver.
     pub to: NodeId,
     /// Its beginning, from the header of IP on.
     pub packet: Vec<u8>,

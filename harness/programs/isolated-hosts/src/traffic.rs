@@ -45,11 +45,8 @@ pub enum PacketContent<'a> {
 /// A packet between two hosts, each with its port.
 #[derive(Clone, Copy, Debug)]
 pub struct MonitoredPacket<'a> {
-    /// The sender.
     pub from: (NodeId, u16),
-    /// The receiver.
     pub to: (NodeId, u16),
-    /// Its content.
     pub content: PacketContent<'a>,
 }
 
@@ -75,11 +72,8 @@ pub enum IncidentKind {
 /// Equal incidents on the connections to one member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Incident {
-    /// The member.
     pub member: NodeId,
-    /// What happened.
     pub kind: IncidentKind,
-    /// How often it happened.
     pub count: u32,
     /// The first and the last moment, in nanoseconds since the monitor started.
     pub span_ns: (u64, u64),
@@ -155,7 +149,6 @@ impl TrafficMonitor {
         }
     }
 
-    /// The monitored host.
     pub fn host(&self) -> NodeId {
         self.host
     }

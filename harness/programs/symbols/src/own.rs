@@ -7,7 +7,6 @@ mod rust;
 
 use crate::{Function, Image};
 
-/// The own code of a program or library.
 pub struct OwnCode {
     /// In the order of their entries.
     pub functions: Vec<Function>,

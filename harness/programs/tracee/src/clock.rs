@@ -115,7 +115,6 @@ impl Clock {
         })
     }
 
-    /// Sets the clock.
     pub fn set(&self, reading: Reading) {
         // SAFETY: the page is mapped and aligned.
         unsafe { self.memory.add(PAGE).cast::<Reading>().write_volatile(reading) }

@@ -7,9 +7,7 @@ use libc::{
 /// Says when a system call stops.
 #[derive(Clone, Copy, Debug)]
 pub struct Rule {
-    /// The number of the call.
     pub number: u32,
-    /// When it stops.
     pub stops: Stops,
 }
 

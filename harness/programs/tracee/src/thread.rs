@@ -55,7 +55,6 @@ pub struct Expiry {
     pub thread: Option<Tid>,
     /// Its number.
     pub signal: i32,
-    /// The id of the timer.
     pub id: i32,
     /// What the program has attached to the timer.
     pub value: u64,
@@ -184,7 +183,6 @@ impl Tid {
         Ok(registers)
     }
 
-    /// Changes them.
     pub fn set_registers(self, registers: &Registers) -> io::Result<()> {
         // SAFETY: the request reads the structure.
         unsafe { self.request(libc::PTRACE_SETREGS, 0, std::ptr::from_ref(registers) as usize) }
@@ -200,7 +198,6 @@ impl Tid {
         Ok(bytes)
     }
 
-    /// Changes them.
     pub fn set_extended_state(self, bytes: &[u8]) -> io::Result<()> {
         let mut room =
             libc::iovec { iov_base: bytes.as_ptr().cast_mut().cast(), iov_len: bytes.len() };
@@ -271,7 +268,6 @@ impl Tid {
             .map(|count| count as usize)
     }
 
-    /// Writes its memory.
     pub fn write(self, address: u64, bytes: &[u8]) -> io::Result<()> {
         let own = libc::iovec { iov_base: bytes.as_ptr().cast_mut().cast(), iov_len: bytes.len() };
         let theirs = libc::iovec { iov_base: address as *mut _, ..own };

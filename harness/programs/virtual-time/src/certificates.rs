@@ -19,7 +19,6 @@ pub struct Validity {
     pub until: i64,
 }
 
-/// A certificate.
 #[derive(Debug)]
 pub struct Certificate {
     /// Its bytes.

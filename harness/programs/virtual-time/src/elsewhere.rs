@@ -1,7 +1,5 @@
 //! What this crate does on machines without virtual time.
 
-#![expect(missing_docs, reason = "they are documented where they work")]
-
 use std::io;
 use std::process::Command;
 

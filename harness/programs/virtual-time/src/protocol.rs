@@ -45,7 +45,6 @@ pub struct Setup {
 /// Where and when a debugger attaches.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Debugged {
-    /// The member.
     pub member: NodeId,
     /// The name of one of its programs; by default the one that has worked most.
     pub program: Option<String>,
@@ -285,7 +284,6 @@ pub enum Request {
 pub struct Trapped {
     /// The fault that set the trap.
     pub fault: FaultHandle,
-    /// The host.
     pub host: NodeId,
     /// What is to be done; nothing if only a thread stalls.
     pub action: Option<FailpointAction>,
@@ -358,7 +356,6 @@ pub struct Report {
 pub struct Call {
     /// The virtual time since the director started, in nanoseconds.
     pub ns: u64,
-    /// The host.
     pub host: u16,
     /// The position of the program's name.
     pub program: u16,
@@ -380,7 +377,6 @@ impl Call {
 pub struct PowerFailure {
     /// The virtual time since the director started, in nanoseconds.
     pub ns: u64,
-    /// The host.
     pub host: NodeId,
     /// The changes that its disk has lost, the latest first.
     pub taken_back: Vec<LostChange>,
@@ -393,9 +389,7 @@ pub struct PowerFailure {
 pub struct ShortWrite {
     /// The virtual time since the director started, in nanoseconds.
     pub ns: u64,
-    /// The host.
     pub host: NodeId,
-    /// The file.
     pub file: SmolStr,
     /// The number of bytes of the write.
     pub length: u64,
@@ -410,7 +404,6 @@ pub struct ShortWrite {
 pub struct FailedSync {
     /// The virtual time since the director started, in nanoseconds.
     pub ns: u64,
-    /// The host.
     pub host: NodeId,
     /// Its file or folder; `None` for a sync of mapped memory or of the whole disk.
     pub file: Option<SmolStr>,
@@ -475,7 +468,6 @@ pub struct Place {
 pub struct Struck {
     /// The virtual time since the director started, in nanoseconds.
     pub ns: u64,
-    /// The member.
     pub host: NodeId,
     /// Where it stood.
     pub backtrace: FaultBacktrace,
@@ -484,7 +476,6 @@ pub struct Struck {
 /// A file of this machine on which a run depends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
-    /// Its path.
     pub path: PathBuf,
     /// Whether it was executed, or named on a command line.
     pub is_program: bool,

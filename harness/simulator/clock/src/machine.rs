@@ -94,7 +94,6 @@ pub struct Attached {
 }
 
 impl Machine {
-    /// A machine with this number of hosts.
     pub fn new(hosts: usize, seed: u64, owner: Box<dyn Owner>) -> Arc<Self> {
         Arc::new(Self {
             seed,
@@ -144,7 +143,6 @@ impl Machine {
         self.controls_time.load(Relaxed)
     }
 
-    /// The clocks of a host.
     pub fn clock(&self, host: usize) -> &HostClock {
         &self.clocks[host]
     }

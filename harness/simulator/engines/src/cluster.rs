@@ -10,7 +10,6 @@ use wrack_sim::{AnyCarried, EngineConfig, NodeId};
 
 /// The cluster of a run, which the tasks of its members use in turn on one thread.
 pub(crate) struct SharedCluster<T: ?Sized = dyn AnyCarried> {
-    /// The configuration of the cluster.
     pub config: EngineConfig,
     /// Wakes the task of a member when it has something to do.
     signals: Vec<Signal>,

@@ -77,10 +77,8 @@ scenario specifies, and no two runs are the same.",
     missing: MISSING_CARRIERS,
 };
 
-/// All engines.
 pub const ALL: [&EngineInfo; 4] = [&SIM, &TURMOIL, &MADSIM, &TOKIO];
 
-/// Finds an engine by its name.
 pub fn find(name: &str) -> Option<&'static EngineInfo> {
     ALL.into_iter().find(|info| info.name == name)
 }

@@ -78,17 +78,14 @@ impl FaultContext<'_> {
         ids(0..self.world.names().len())
     }
 
-    /// The servers.
     pub fn servers(&self) -> Vec<NodeId> {
         ids(0..self.world.servers())
     }
 
-    /// The clients.
     pub fn clients(&self) -> Vec<NodeId> {
         ids(self.world.servers()..self.world.names().len())
     }
 
-    /// Whether the node is a server.
     pub fn is_server(&self, node: NodeId) -> bool {
         node.index() < self.world.servers()
     }

@@ -18,7 +18,6 @@ pub const ACTIONS: &[&str] = &["status", "lose", "delay", "duplicate"];
 const STATUS: i64 = 503;
 const DELAY_NS: u64 = 2 * SECOND;
 
-/// Its description.
 pub const INFO: FaultInfo = FaultInfo {
     name: CONTROL,
     code: "X50",
@@ -53,7 +52,6 @@ Healing closes the connections that wait for a lost answer.",
     needs: Needs::Control(CONTROL),
 };
 
-/// Its entry in the catalogue.
 pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: FaultProfile::USUAL, build };
 
 /// The settings that belong to the action of the same name, with their defaults.

@@ -147,7 +147,6 @@ pub struct FaultEntry {
     pub build: fn(&Settings) -> Box<dyn FaultBehaviour>,
 }
 
-/// Finds a fault by its name.
 pub fn find(name: &str) -> Option<&'static FaultEntry> {
     FaultKind::from_name(name).map(entry)
 }

@@ -39,7 +39,6 @@ pub struct Conditions<'a> {
     pub design: &'a DesignInfo,
     /// Its parameters.
     pub parameters: &'a Settings,
-    /// The workload.
     pub workload: &'a Workload,
     /// The retry policy of its clients.
     pub client: &'a RetryPolicy,
@@ -59,7 +58,6 @@ pub struct Conditions<'a> {
     pub from_ns: u64,
     /// The end of the fault phase.
     pub faults_ns: u64,
-    /// The seed of the run.
     pub seed: u64,
 }
 

@@ -10,6 +10,8 @@
 //! | clients, and the operations that they send | [`client`], [`workloads`] |
 //! | the interface for everything that executes a run, including real programs | [`driver`], [`world`], [`record`] |
 
+#![warn(missing_docs)]
+
 mod callbacks;
 mod cause;
 pub mod chance;

@@ -14,6 +14,8 @@
 //! | messages that are due arrive, and every host runs until it waits | `turmoil` or `madsim` |
 //! | responses, new syncs, exits and escapes are recorded | `run`, `supervisor` |
 
+#![warn(missing_docs)]
+
 mod clients;
 mod context;
 mod disks;

@@ -18,9 +18,7 @@ const ONE_OF: usize = 10;
 /// Bytes that one end of a TCP connection has sent.
 #[derive(Clone, Copy)]
 pub struct Segment<'a> {
-    /// The sender.
     pub from: End,
-    /// The receiver.
     pub to: End,
     /// Whether it goes to the end that listens.
     pub is_request: bool,

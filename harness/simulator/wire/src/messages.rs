@@ -25,7 +25,6 @@ const OF_TRANSPORT: [&str; 6] =
 pub struct Message {
     /// Nanoseconds since the run began.
     pub ns: u64,
-    /// The sender.
     pub from: NodeIndex,
     /// `None` for a line of a log.
     pub to: Option<NodeIndex>,

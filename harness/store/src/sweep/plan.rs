@@ -88,7 +88,6 @@ pub enum Progress {
 pub struct Options<'a> {
     /// The files and folders of the scenarios, as the user named them.
     pub paths: &'a [PathBuf],
-    /// The name of the engine.
     pub engine: &'a str,
     /// The seeds, unless the default applies.
     pub seeds: Option<Range<u64>>,

@@ -15,7 +15,6 @@ const ADDED: [&str; 4] = ["copy_of", "here", "secrets_from", "time"];
 /// The system of a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SweptSystem {
-    /// The name of the system.
     pub name: String,
     /// A digest of its description, which is the same in every folder.
     pub digest: String,

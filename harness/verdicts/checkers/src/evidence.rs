@@ -66,7 +66,6 @@ impl<'a> Derived<'a> {
         Self { final_sessions: Some(sessions), ..Self::default() }
     }
 
-    /// The same, with this number of clients.
     pub fn with_clients(self, clients: u32) -> Self {
         Self { clients, ..self }
     }

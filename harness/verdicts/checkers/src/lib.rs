@@ -132,7 +132,6 @@ pub enum Judge {
 pub struct Guarantee {
     /// Name, definition and parameters.
     pub info: &'static GuaranteeInfo,
-    /// The checker.
     pub judge: Judge,
 }
 
@@ -255,7 +254,6 @@ pub(crate) fn learns_nothing(operation: &Operation) -> bool {
     changes && operation.result.is_nil()
 }
 
-/// The guarantee of this code.
 pub fn by_code(code: &str) -> Option<&'static Guarantee> {
     ALL.iter().find(|guarantee| guarantee.info.code == code)
 }

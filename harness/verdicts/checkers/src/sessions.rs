@@ -67,7 +67,6 @@ const ACKNOWLEDGED: &str = "acknowledged";
 /// A session guarantee, and the texts for its explanations.
 #[derive(Clone, Copy)]
 pub(crate) struct Rule {
-    /// The code of the guarantee.
     pub code: &'static str,
     /// The operations from which a session learns versions.
     pub knows: Knows,

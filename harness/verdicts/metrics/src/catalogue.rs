@@ -3,7 +3,6 @@
 use wrack_history::MetricId;
 use wrack_history::catalogue::{MetricInfo, ParameterKind};
 
-/// Every metric.
 pub const ALL: &[&MetricInfo] = &[
     &MetricInfo {
         name: MetricId::WriteSuccess.name(),

@@ -23,11 +23,9 @@ pub struct Contributor {
     pub is_bad: bool,
     /// Whether it was served, or has arrived.
     pub has_succeeded: bool,
-    /// What it is.
     pub kind: ContributorKind,
 }
 
-/// What a contributor is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ContributorKind {
     /// The request at this position in the history.

@@ -85,7 +85,6 @@ pub enum LateChange {
 }
 
 impl Profile {
-    /// The profile of a metric.
     pub fn of(metric: MetricId) -> Self {
         match metric {
             MetricId::FailoverTime | MetricId::Throughput => Self::Requests(BadRequest::Disrupted),

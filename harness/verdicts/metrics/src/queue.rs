@@ -67,7 +67,6 @@ impl Reports<'_> {
 }
 
 impl Queues {
-    /// Evaluates the facts of a run.
     pub fn from_facts(run: &Run, facts: &[FactRecord]) -> Self {
         let mut queues = Self::default();
         let (mut all, mut stored) = (BTreeMap::<u64, Reports>::new(), Stored::new());

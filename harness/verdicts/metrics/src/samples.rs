@@ -47,7 +47,6 @@ pub enum Plotted {
 /// How samples become a figure.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Fold {
-    /// The arithmetic mean.
     Mean,
     /// A quantile, in millionths.
     Quantile(u32),

@@ -41,7 +41,6 @@ pub struct Mark {
 /// Updates in causal order: each comes after those that its origin had. Also a record of the log.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Shipment {
-    /// The updates.
     pub updates: Vec<Arc<Update>>,
     /// The states of the changed objects, if `updates` carry no changes themselves
     /// ([`Change::InState`]).
@@ -55,13 +54,11 @@ pub struct Update {
     pub stamp: Stamp,
     /// The updates that its origin had before.
     pub past: VersionVector,
-    /// The key of the object.
     pub key: SmolStr,
     /// The harness's identifier of the operation.
     pub tag: Tag,
     /// The idempotency key, by which a retry is recognised.
     pub identity: Option<Idempotency>,
-    /// The change of the object.
     pub change: Change,
 }
 

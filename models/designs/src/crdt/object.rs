@@ -30,7 +30,6 @@ macro_rules! objects {
         pub enum Operation { $($(#[$doc])* $kind(<$type as Replicated>::Operation)),* }
 
         impl Object {
-            /// The initial object.
             pub fn new(kind: Kind) -> Self {
                 match kind { $(Kind::$kind => Self::$kind(Default::default())),* }
             }
@@ -62,7 +61,6 @@ macro_rules! objects {
                 }
             }
 
-            /// Merges another state into this one.
             pub fn merge(&mut self, other: &Self) {
                 match (self, other) {
                     $((Self::$kind(mine), Self::$kind(theirs)) => mine.merge(theirs),)*

@@ -26,7 +26,6 @@ use super::types::{Dot, HybridClock, ReplicaId, Stamp, Timestamp, VersionVector}
 /// The settings of a cluster and the differences of a variant.
 #[derive(Clone, Copy, Debug)]
 pub struct Behaviour {
-    /// The type of the objects.
     pub kind: Kind,
     /// The form in which updates travel.
     pub form: Form,
@@ -64,7 +63,6 @@ pub struct Store {
 }
 
 impl Store {
-    /// The empty store of the replica with this number.
     pub fn new(behaviour: Behaviour, id: ReplicaId) -> Self {
         Self {
             behaviour,
@@ -94,7 +92,6 @@ impl Store {
         &self.log
     }
 
-    /// The value of an object.
     pub fn read(&self, key: &str) -> Value {
         match self.objects.get(key) {
             Some(entry) => entry.object.read(),

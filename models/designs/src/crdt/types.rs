@@ -79,7 +79,6 @@ pub trait Replicated: Clone + Default + PartialEq + Debug {
 /// The unique identifier of an operation, and the time at its origin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stamp {
-    /// The identifier.
     pub dot: Dot,
     /// When it was prepared, on the clock of its origin.
     pub time: Timestamp,

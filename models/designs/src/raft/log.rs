@@ -78,7 +78,6 @@ impl Log {
         }
     }
 
-    /// The entry at `index`.
     pub fn entry(&self, index: u64) -> &Entry {
         &self.entries[self.place(index)]
     }

@@ -26,7 +26,6 @@ impl Machine {
         self.applied
     }
 
-    /// The value under a key.
     pub fn read(&self, key: &SmolStr) -> Value {
         self.table.read(key)
     }

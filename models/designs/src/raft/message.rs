@@ -10,7 +10,6 @@ use wrack_sim::chance::Digest;
 use super::membership::Members;
 use super::snapshot::Snapshot;
 
-/// One entry of the log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Entry {
     /// The term in which a leader received it.
@@ -19,7 +18,6 @@ pub struct Entry {
     pub content: Content,
 }
 
-/// The content of an entry.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Content {
     /// Nothing: the first entry of a leader (§8).
@@ -93,10 +91,8 @@ pub enum VoteKind {
     Transfer,
 }
 
-/// A candidate's request for a vote.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct RequestVote {
-    /// The kind of the request.
     pub kind: VoteKind,
     /// The candidate's term. A pre-vote has the term in which the candidate would start an election.
     pub term: u64,
@@ -106,10 +102,8 @@ pub struct RequestVote {
     pub last_term: u64,
 }
 
-/// The answer to a request for a vote.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct VoteResponse {
-    /// The kind of the request.
     pub kind: VoteKind,
     /// The voter's term. A granted pre-vote has the term of the request.
     pub term: u64,
@@ -148,9 +142,7 @@ pub struct InstallSnapshot {
 /// A message between nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Rpc {
-    /// A candidate asks for a vote.
     RequestVote(RequestVote),
-    /// The answer to `RequestVote`.
     VoteResponse(VoteResponse),
     /// The leader sends entries or a heartbeat.
     AppendEntries(AppendEntries),

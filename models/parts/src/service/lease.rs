@@ -13,7 +13,6 @@ use super::Replica;
 use crate::message::Command;
 use crate::process::{Answer, Outgoing};
 
-/// The record of a lease.
 #[derive(Clone, Copy, Default)]
 struct Record {
     holder: i64,

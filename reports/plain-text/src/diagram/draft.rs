@@ -83,7 +83,6 @@ impl Draft {
         }
     }
 
-    /// The rows so far.
     pub fn rows(&self) -> impl Iterator<Item = &Row> {
         self.candidates.iter().map(|candidate| &candidate.row)
     }

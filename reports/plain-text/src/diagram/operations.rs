@@ -26,7 +26,6 @@ pub struct Exchange {
 
 /// A message between a client and a server.
 pub struct Leg {
-    /// The server.
     pub server: Lane,
     /// When the message was sent. Without a trace, the time that the client recorded.
     pub ns: u64,

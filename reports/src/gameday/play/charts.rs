@@ -31,14 +31,12 @@ pub struct Charts {
 pub struct FiredAlert {
     /// The end of the interval in which it fired.
     pub at_ns: u64,
-    /// Its name.
     pub name: String,
     /// Whether it was already firing before the time from which it was looked for.
     pub is_early: bool,
 }
 
 impl Charts {
-    /// Measures the charts of a run.
     pub fn new(observation: &Observation) -> Self {
         let mut charts = Self::of_result(&observation.run);
         charts.dashboard.add(observation);

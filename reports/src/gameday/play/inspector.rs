@@ -48,7 +48,6 @@ pub struct LogQuery<'a> {
 pub struct SettingRow {
     /// Its dotted key.
     pub key: String,
-    /// Its current value.
     pub value: String,
     /// One sentence about it.
     pub doc: String,
@@ -128,7 +127,6 @@ pub fn changes(
     Table { title: String::new(), rows, note: note.into() }.to_string()
 }
 
-/// A table of settings.
 pub fn settings(title: &str, all: Vec<SettingRow>) -> String {
     let row = |setting: SettingRow| Row {
         class: "info",

@@ -18,11 +18,9 @@ use crate::{summary, text};
 
 /// A button that sends a command.
 pub struct Button {
-    /// Its text.
     pub label: String,
     /// What it does and how long that takes, as a tooltip.
     pub note: String,
-    /// Its command.
     pub command: String,
 }
 
@@ -40,17 +38,13 @@ pub struct Slider {
     pub current: usize,
 }
 
-/// A group of controls.
 #[derive(Default, Template)]
 #[template(path = "play-controls.html")]
 pub struct Controls {
-    /// Its heading.
     pub title: String,
     /// A sentence below the controls.
     pub note: String,
-    /// Its buttons.
     pub buttons: Vec<Button>,
-    /// Its sliders.
     pub sliders: Vec<Slider>,
     /// Whether a slider needs a click on “Apply”.
     pub needs_confirmation: bool,
@@ -74,7 +68,6 @@ pub struct Head {
 #[derive(Template)]
 #[template(path = "play-history.html")]
 pub struct History {
-    /// Its heading.
     pub title: &'static str,
     /// Its entries, in order of time.
     pub rows: Vec<HistoryRow>,
@@ -84,7 +77,6 @@ pub struct History {
 
 /// One entry of a [`History`].
 pub struct HistoryRow {
-    /// When it happened.
     pub time: String,
     /// What happened.
     pub text: String,
@@ -130,7 +122,6 @@ impl<'a> Notes<'a> {
 pub struct Facilitation<'a> {
     /// The hints that the team has not had yet, and the button that gives the next one.
     pub hints: &'a [String],
-    /// The buttons of the facilitator.
     pub buttons: Vec<Button>,
     /// What the check before play found wrong with this step.
     pub warnings: &'a [String],

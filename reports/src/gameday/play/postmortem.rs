@@ -7,11 +7,9 @@ use askama::Template;
 use super::{Comparison, STYLE, clock};
 use crate::html::frame::hash;
 
-/// The post-mortem of a day.
 #[derive(Template)]
 #[template(path = "play-postmortem.html")]
 pub struct PostmortemPage<'a> {
-    /// The title of the day.
     pub title: &'a str,
     /// What the team wanted to learn.
     pub objective: &'a str,
@@ -23,13 +21,11 @@ pub struct PostmortemPage<'a> {
     pub steps: Vec<Option<PostmortemStep<'a>>>,
 }
 
-/// The post-mortem of a step.
 #[derive(Template)]
 #[template(path = "play-step.html")]
 pub struct PostmortemStep<'a> {
     /// Its number, from 1.
     pub number: usize,
-    /// Its title.
     pub title: &'a str,
     /// The page or complaint from which the team started.
     pub question: &'a str,
@@ -76,7 +72,6 @@ pub struct Moment {
 }
 
 impl PostmortemPage<'_> {
-    /// The post-mortem as Markdown.
     pub fn markdown(&self) -> String {
         markdown::document(self)
     }

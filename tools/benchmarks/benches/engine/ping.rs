@@ -46,7 +46,6 @@ pub enum Ping {
 }
 
 impl Ping {
-    /// Creates the member with this id.
     pub fn member(id: NodeId, work: Work) -> Self {
         match id {
             LEADER => Self::Leader { work, copies: [0; 64] },

@@ -32,27 +32,19 @@ pub enum Step {
     Twice,
     /// It moves money.
     Transfer {
-        /// The source account.
         from: u32,
-        /// The target account.
         to: u32,
         /// The amount; not negative.
         amount: i64,
     },
     /// An empty account receives new money.
     Open {
-        /// The account.
         account: u32,
         /// The amount; not negative.
         amount: i64,
     },
     /// A refused transfer: the balance of the account was less than the amount.
-    Short {
-        /// The source account.
-        from: u32,
-        /// The amount.
-        amount: i64,
-    },
+    Short { from: u32, amount: i64 },
 }
 
 impl Model for Bank {

@@ -15,7 +15,6 @@ use crate::sequential::{Effect, Model, ModelError, learned};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Cart;
 
-/// The content of a cart.
 pub type Contents = (i64, BTreeSet<Value>);
 
 /// The effect of an operation on a cart.

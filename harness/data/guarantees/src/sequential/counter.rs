@@ -28,7 +28,6 @@ pub enum Step {
     Read(Option<i64>),
     /// It adds a number.
     Add {
-        /// The number.
         delta: i64,
         /// The new sum; `None` if it is unknown.
         sum: Option<i64>,

@@ -46,7 +46,6 @@ impl Default for Lock {
 /// The effect of an operation on a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Step {
-    /// What the client does.
     pub action: Action,
     /// The number of the client.
     pub owner: u32,

@@ -253,7 +253,6 @@ fn offset(append: &Operation) -> Result<Option<i64>, ModelError> {
 }
 
 impl Entries {
-    /// The number of entries.
     pub fn count(&self) -> usize {
         self.shared + self.rest.len()
     }

@@ -26,7 +26,6 @@ pub struct OwnModel {
 }
 
 impl OwnModel {
-    /// The model `M`.
     pub const fn of<M: Model + Default + 'static>() -> Self {
         let new = || -> Box<dyn Numbered> {
             let (states, steps, led) = Default::default();

@@ -238,7 +238,6 @@ impl Elements {
         new
     }
 
-    /// Whether the set contains an element.
     #[inline]
     pub fn has(&self, element: u32) -> bool {
         let word = self.0.get(element as usize / 64);
@@ -268,7 +267,6 @@ impl Elements {
         elements
     }
 
-    /// The number of elements.
     pub fn count(&self) -> u32 {
         self.0.iter().map(|word| word.count_ones()).sum()
     }
@@ -285,7 +283,6 @@ impl Elements {
         })
     }
 
-    /// Whether `other` contains all elements.
     pub fn is_subset(&self, other: &Self) -> bool {
         let mut words = self.0.iter().enumerate();
         words.all(|(index, word)| word & !other.0.get(index).unwrap_or(&0) == 0)

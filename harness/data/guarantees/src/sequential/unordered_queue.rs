@@ -16,7 +16,6 @@ use crate::sequential::{Effect, Model, ModelError};
 #[derive(Clone, Debug, Default)]
 pub struct UnorderedQueue(Contents);
 
-/// The content of the queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Inside {
     /// The numbers of the values, sorted.

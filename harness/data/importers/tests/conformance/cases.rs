@@ -28,7 +28,6 @@ use wrack_importers::{FailedCas, ImportError, Imported, Reading};
 pub struct Case {
     /// Its path below the folder.
     pub name: String,
-    /// The file.
     pub path: PathBuf,
     /// The model that it was recorded for.
     pub model: &'static str,
@@ -85,7 +84,6 @@ impl Case {
         )
     }
 
-    /// The options for reading it.
     pub fn reading(&self) -> Reading<'static> {
         Reading {
             model: self.model,

@@ -12,7 +12,6 @@ use crate::{Scenario, value};
 /// A diagnosis that counts as correct.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cause {
-    /// The kind of failure.
     pub kind: FailureKind,
     /// The nodes of which the team must name one, or `clients`. If it is empty, the faults of the run decide.
     pub components: Vec<SmolStr>,
@@ -21,7 +20,6 @@ pub struct Cause {
 /// What is wrong with a component.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[expect(missing_docs, reason = "`words` describes each kind")]
 pub enum FailureKind {
     Host,
     Network,
@@ -33,7 +31,6 @@ pub enum FailureKind {
 }
 
 impl FailureKind {
-    /// All kinds.
     pub const ALL: [Self; 7] = [
         Self::Host,
         Self::Network,

@@ -66,7 +66,6 @@ pub struct Change {
     pub at_ns: u64,
     /// The node that it concerns; `None` for the whole system.
     pub node: Option<SmolStr>,
-    /// The entry.
     pub text: String,
 }
 

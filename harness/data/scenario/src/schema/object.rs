@@ -4,7 +4,6 @@ use serde_json::{Map, Value, json};
 
 use crate::key::Key;
 
-/// A builder for an object schema.
 #[derive(Default)]
 pub(super) struct Object {
     description: Option<String>,
@@ -46,7 +45,6 @@ impl Object {
         self.with(key, json!({ "const": name }))
     }
 
-    /// Makes every key optional.
     pub(crate) fn all_optional(mut self) -> Self {
         self.required.clear();
         self

@@ -84,7 +84,6 @@ impl Secrets {
         Ok(())
     }
 
-    /// The text of the secret with this name.
     pub fn named(&self, name: &str) -> Option<&str> {
         self.named.get(name).map(String::as_str)
     }

@@ -233,7 +233,6 @@ fn source(root: &mut Fields) -> String {
     toml::to_string(&toml::Table::from_iter(sections)).expect("it was read from TOML")
 }
 
-/// The name of a part, for a message.
 fn name_of(parts: &[Part], id: PartId) -> &str {
     &parts[id.0].name
 }

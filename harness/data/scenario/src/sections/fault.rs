@@ -34,7 +34,6 @@ pub(crate) const SECTION: Key = Key::optional(
 
 /// A fault of the file, with positions for the diagnostics of later checks.
 pub(crate) struct Draft {
-    /// The fault itself.
     pub scheduled: ScheduledFault,
     /// Its entry in the catalogue.
     pub info: &'static FaultInfo,

@@ -114,7 +114,6 @@ impl From<LoadDraft> for Load {
     }
 }
 
-/// The content of the section.
 #[derive(Default)]
 pub(crate) struct SwarmSection {
     pub swarm: Option<Swarm>,

@@ -62,7 +62,6 @@ pub enum Measures {
 }
 
 impl Measures {
-    /// What this metric measures.
     pub fn of(metric: MetricId) -> Self {
         match metric {
             MetricId::FailoverTime

@@ -184,7 +184,6 @@ impl TimeSpan {
         }
     }
 
-    /// The faults that it refers to.
     pub fn faults(&self) -> Option<&Faults> {
         match self {
             Self::During(faults) | Self::After(faults, _) => Some(faults),

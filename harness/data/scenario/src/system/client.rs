@@ -144,7 +144,6 @@ pub enum Condition {
 /// A request that finds out whether a member is the leader. It is sent on the member's host, past network faults.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leader {
-    /// The request.
     pub call: Call,
     /// The value that a leader returns; `true` if absent. `{path}` stands for another value of the same response.
     pub is: Option<String>,
@@ -190,7 +189,6 @@ pub(crate) fn uses(text: &str, name: &str) -> bool {
 }
 
 impl Access {
-    /// Whether a client program sends the operations.
     pub fn is_program(&self) -> bool {
         matches!(self.by, Carrier::Command { .. })
     }

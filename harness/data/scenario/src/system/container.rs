@@ -17,7 +17,6 @@ pub(crate) const STOP_SIGNALS: &[&str] =
 /// An image as the root of a member's files. Paths of this machine begin at `{here}` if they are relative.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Container {
-    /// Where the image comes from.
     pub source: ImageSource,
     /// The words before the command, in the place of the image's. They are split as a command is, and can be none.
     pub entrypoint: Option<String>,
@@ -77,7 +76,6 @@ impl System {
     }
 }
 
-/// Where an image comes from.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ImageSource {
     /// A name such as `postgres:15`, or `oci:FOLDER[:TAG]`, `oci-archive:FILE[:TAG]` or `docker-archive:FILE[:NAME]`.
@@ -149,7 +147,6 @@ pub struct Mount {
     pub at: String,
     /// What is there.
     pub of: Mounted,
-    /// Whether programs cannot change it.
     pub is_read_only: bool,
 }
 
@@ -222,7 +219,6 @@ pub struct Image {
     pub volumes: Vec<String>,
     /// The signal that asks it to end; empty for `SIGTERM`.
     pub stop_signal: String,
-    /// Its health check.
     pub health: Health,
 }
 

@@ -41,7 +41,6 @@ pub enum Draw {
 }
 
 impl Access {
-    /// Whether a function is an own operation.
     pub fn is_own(&self, function: &str) -> bool {
         self.own.contains_key(function)
     }
@@ -119,5 +118,4 @@ pub fn names(argument: &Value) -> impl Iterator<Item = (&str, Value)> {
     })
 }
 
-/// Own operations by their names.
 pub(super) type OwnOperations = BTreeMap<SmolStr, OwnOperation>;

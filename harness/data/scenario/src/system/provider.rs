@@ -13,11 +13,9 @@ use crate::fault_support::can_be_redefined;
 pub struct Provider {
     /// The host name of that API.
     pub host: String,
-    /// Its port.
     pub port: u16,
     /// The bodies of its answers, by [patterns](matches()) of requests.
     pub answers: BTreeMap<String, String>,
-    /// Whether it serves HTTPS.
     pub has_tls: bool,
     /// Where calls have their idempotency key; in one of the usual header fields if absent.
     pub idempotency_key: Option<KeyPlace>,
@@ -63,7 +61,6 @@ const OF_LINKS: [FaultKind; 8] = [
 ];
 
 impl System {
-    /// The providers that serve HTTPS.
     pub fn tls_providers(&self) -> impl Iterator<Item = &Provider> {
         self.kinds.iter().flat_map(|kind| &kind.provider).filter(|provider| provider.has_tls)
     }

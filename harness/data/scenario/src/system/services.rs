@@ -18,7 +18,6 @@ pub(crate) struct Services {
 /// The parts of the host names that Docker gives to containers. They can depend on the name of the project's folder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ComposeNames {
-    /// The name of the project.
     pub project: String,
     /// The full names of its networks, such as `shop_default`.
     pub networks: Vec<String>,

@@ -15,7 +15,6 @@ pub const JUNIT: &str = "junit";
 pub struct TestSuite {
     /// Runs all tests once.
     pub command: String,
-    /// Its environment variables.
     pub environment: BTreeMap<String, String>,
     /// The paths of files with further variables. A relative path begins at `{here}`.
     #[serde(default)]

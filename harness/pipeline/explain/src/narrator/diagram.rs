@@ -24,7 +24,6 @@ use wrack_plain_text::text;
 use super::{Timeline, time_of};
 use crate::slice::Flow;
 
-/// A diagram in the making.
 struct Builder<'a> {
     flow: &'a Flow<'a>,
     timeline: &'a Timeline<'a>,

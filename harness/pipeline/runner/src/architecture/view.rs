@@ -26,7 +26,6 @@ use crate::record::Observed;
 
 /// A guarantee about one part, and the endpoints that promise it.
 pub struct View<'a> {
-    /// The code of the guarantee.
     pub code: &'static str,
     /// Its bounds, including defaults.
     pub settings: Settings,

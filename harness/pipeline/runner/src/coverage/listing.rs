@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 pub struct Listing {
     /// Words for what counts as its own code.
     pub rule: String,
-    /// The functions.
     pub functions: Vec<Listed>,
 }
 

@@ -17,7 +17,6 @@ use crate::gate::problem::Problem;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Baseline {
-    /// The version of the format.
     pub format: u32,
     /// The revision of the definitions of its metrics; 0 in files of releases that did not write it.
     #[serde(default)]
@@ -34,11 +33,9 @@ pub struct Baseline {
     pub groups: Vec<BaselineGroup>,
 }
 
-/// A group of the baseline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BaselineGroup {
-    /// The scenario's name.
     pub scenario: String,
     /// A digest of the scenario file.
     pub scenario_hash: String,
@@ -48,7 +45,6 @@ pub struct BaselineGroup {
     /// What the scenario tests; absent in files of releases that did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checks: Option<Checks>,
-    /// The variant's name.
     pub variant: String,
     /// Number of seeds that ran.
     pub seeds: u64,
@@ -127,7 +123,6 @@ impl Baseline {
         }
     }
 
-    /// The group of this scenario and variant.
     pub fn group(&self, scenario: &str, variant: &str) -> Option<&BaselineGroup> {
         self.groups.iter().find(|group| group.scenario == scenario && group.variant == variant)
     }

@@ -40,7 +40,6 @@ pub struct Context {
 }
 
 impl Context {
-    /// The context of a variant of a scenario file.
     pub fn of(scenario: &Scenario, variant: &Expectation, catalogue: &Catalogue) -> Self {
         let short_names = scenario.slos.iter().map(Objective::short_name);
         let names = scenario.objective_names().into_iter().zip(short_names);

@@ -59,7 +59,6 @@ impl Gap {
 /// The results of a group: one scenario with one variant.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Observed {
-    /// The scenario's name.
     pub scenario: String,
     /// A digest of the scenario file.
     pub scenario_hash: String,
@@ -73,7 +72,6 @@ pub struct Observed {
     pub path: String,
     /// The line in the scenario file with the expected result of the variant.
     pub line: usize,
-    /// The variant's name.
     pub variant: String,
     /// `valid`, or the code of the anomaly that is expected.
     pub expected: String,

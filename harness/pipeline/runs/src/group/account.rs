@@ -88,7 +88,6 @@ impl Group {
         account
     }
 
-    /// The result of the group.
     pub fn standing(&self) -> Standing {
         self.account().conclusion().into()
     }

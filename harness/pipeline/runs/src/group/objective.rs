@@ -46,13 +46,11 @@ pub(crate) struct Demand {
 /// An objective over all seeds of a group.
 #[derive(Clone, Debug, Serialize)]
 pub struct ObjectiveSummary {
-    /// Its name.
     pub name: String,
     /// Its limit: `at least 99%`.
     pub objective: String,
     /// Whether the scenario expects it to be missed.
     pub miss_expected: bool,
-    /// Its result.
     pub standing: Standing,
     /// The number of seeds that met it. The result of a pooled objective counts for all seeds.
     pub met: u64,

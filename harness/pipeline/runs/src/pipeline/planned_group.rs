@@ -14,11 +14,9 @@ use crate::tally::Tally;
 /// What a scenario expects of one variant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedGroup {
-    /// The scenario's name.
     pub scenario: String,
     /// A digest of the scenario file.
     pub scenario_hash: String,
-    /// The variant's name.
     pub variant: String,
     /// The seed in the scenario file, if there is one. Every shard runs it, and no other.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -13,12 +13,10 @@ use super::Task;
 pub struct SharedCase(Arc<(Scenario, DesignEntry, Expectation)>);
 
 impl SharedCase {
-    /// Copies a case.
     pub fn of(Case { scenario, design, variant }: Case<'_>) -> Self {
         Self(Arc::new((scenario.clone(), design.clone(), variant.clone())))
     }
 
-    /// Borrows the case.
     pub fn get(&self) -> Case<'_> {
         let (scenario, design, variant) = &*self.0;
         Case { scenario, design, variant }

@@ -29,13 +29,10 @@ use crate::search::shrink::Goal;
 pub struct Story<'a> {
     /// The scenario, with explicit operations.
     pub scenario: &'a Scenario,
-    /// Its run.
     pub run: &'a Run,
-    /// The anomaly's code.
     pub code: &'a SmolStr,
 }
 
-/// The origin of a story.
 pub struct Origin<'a> {
     /// The scenario that found the anomaly.
     pub scenario: &'a Scenario,

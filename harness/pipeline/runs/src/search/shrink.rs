@@ -45,7 +45,6 @@ pub struct Goal {
     pub variant: SmolStr,
     /// The seed that showed it.
     pub seed: u64,
-    /// Its code.
     pub code: SmolStr,
 }
 
@@ -59,7 +58,6 @@ pub struct Budget<'a> {
     pub tell: &'a (dyn Fn(u64, Option<Shrunk>) + Sync),
 }
 
-/// The size of a story.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Size {
     /// Operations in its history, including the final reads.
@@ -76,11 +74,9 @@ pub struct Size {
 
 /// The result of the search.
 pub struct Shrunk {
-    /// The anomaly's code.
     pub code: SmolStr,
     /// The smallest scenario.
     pub scenario: Scenario,
-    /// Its run.
     pub run: Run,
     /// The original size.
     pub before: Size,
@@ -447,14 +443,12 @@ impl Shrinker<'_> {
 }
 
 impl Shrunk {
-    /// The resulting story.
     pub fn story(&self) -> Story<'_> {
         Story { scenario: &self.scenario, run: &self.run, code: &self.code }
     }
 }
 
 impl Size {
-    /// The size of a scenario and its run.
     pub fn from_run(scenario: &Scenario, run: &Run) -> Self {
         let injected = run.faults.iter().filter(|fault| fault.injected_ns.is_some());
         let has_only_tests = scenario.system().is_some_and(System::has_only_tests);

@@ -28,7 +28,6 @@ struct CallSiteTally {
 pub struct SweepCallSites(BTreeMap<String, CallSiteTally>);
 
 impl SweepCallSites {
-    /// The call sites in the events of one run.
     pub(crate) fn from_events(events: &[Event]) -> Self {
         let mut places = BTreeMap::new();
         for event in events {
@@ -68,7 +67,6 @@ impl SweepCallSites {
         }
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

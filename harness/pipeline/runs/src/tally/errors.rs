@@ -34,7 +34,6 @@ pub struct ErrorTally {
 pub struct SweepErrors(BTreeMap<String, ErrorTally>);
 
 impl SweepErrors {
-    /// The errors of one run.
     pub fn from_run(run: &Run) -> Self {
         let seen = |group: Group| {
             let (title, count) = (group.errors.title.to_string(), group.errors.count);
@@ -66,7 +65,6 @@ impl SweepErrors {
         }
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

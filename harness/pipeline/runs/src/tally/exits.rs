@@ -37,7 +37,6 @@ impl ExitTally {
 pub struct SweepExits(pub Vec<ExitTally>);
 
 impl SweepExits {
-    /// The exits of one run.
     pub fn from_run(run: &Run) -> Self {
         let tally = |(event, exit)| ExitTally {
             first: members::exit_finding(run, event, exit),
@@ -67,7 +66,6 @@ impl SweepExits {
         }
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

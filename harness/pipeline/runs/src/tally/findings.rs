@@ -39,7 +39,6 @@ pub struct Finding {
     pub seeds: Vec<Seed>,
     /// The seed with the fewest faults before the anomaly, and then the fewest operations.
     pub smallest: Seed,
-    /// Its size.
     pub size: Size,
     /// All seeds in that order.
     #[serde(skip)]

@@ -13,7 +13,6 @@ const SHAPE_MAX: usize = 8;
 /// What a sweep keeps of an anomaly.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Signature {
-    /// The anomaly's code.
     pub code: SmolStr,
     /// The functions that show it, in order of invocation, without repetitions: `append read`. Of an assertion, its name.
     pub shape: SmolStr,
@@ -23,7 +22,6 @@ pub struct Signature {
 type Kind = (SmolStr, Option<SmolStr>);
 
 impl Signature {
-    /// The signature of an anomaly of this run.
     pub fn from_anomaly(anomaly: &Anomaly, run: &Run) -> Self {
         let operations = anomaly.operations.iter().filter_map(|id| run.history.operation(*id));
         let mut functions = Vec::from_iter(operations.map(|one| one.function.as_str()));

@@ -38,9 +38,7 @@ use crate::tally::exits::SweepExits;
 pub struct RunRecord {
     /// The index of its group in the sweep.
     pub group: u32,
-    /// The seed.
     pub seed: Seed,
-    /// The verdict.
     pub verdict: Verdict,
     /// Whether nothing contradicts what the scenario expects.
     pub as_expected: bool,
@@ -156,9 +154,7 @@ pub struct UnsuccessfulAction {
     pub id: u32,
     /// Its name in the scenario file.
     pub kind: SmolStr,
-    /// How it ended.
     pub status: ActionStatus,
-    /// The explanation.
     pub why: String,
 }
 
@@ -183,7 +179,6 @@ impl UnsuccessfulAction {
 pub struct Unexpected {
     /// Its code, and whether it is an excess. In the search of a system, the gate appends the cause.
     pub name: String,
-    /// Its explanation.
     pub text: String,
     /// When clients could first observe it.
     pub at_ns: Option<u64>,

@@ -62,7 +62,6 @@ impl CallTraffic {
         traffic
     }
 
-    /// Adds the calls of another run.
     pub fn add(&mut self, other: Self) {
         self.ok += other.ok;
         self.failed += other.failed;

@@ -40,7 +40,6 @@ static FILLER: LazyLock<String> = LazyLock::new(|| {
 pub struct Padding {
     /// The limit of the description, in bytes.
     pub largest: u64,
-    /// The seed of the run.
     pub seed: u64,
     /// Whether the values are elements of sets.
     pub is_of_sets: bool,

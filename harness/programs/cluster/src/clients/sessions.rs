@@ -58,7 +58,6 @@ impl<'scope, 'a> Sessions<'scope, 'a> {
         }
     }
 
-    /// Ends all sessions.
     pub fn finish(self) {
         if self.threads.is_empty() {
             self.route.finish(0);

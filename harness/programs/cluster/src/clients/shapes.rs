@@ -138,7 +138,6 @@ pub(crate) fn value(json: &Json) -> Value {
     }
 }
 
-/// A value of a history as JSON.
 pub(crate) fn json(value: &Value) -> Json {
     serde_json::to_value(value).expect("a value is plain data")
 }

@@ -16,11 +16,8 @@ const PREFIX: &str = "wrack-active-fault-";
 /// A fault at one member, and how to heal it by hand.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ActiveFault {
-    /// The name of the system.
     pub system: SmolStr,
-    /// The name of the fault.
     pub fault: SmolStr,
-    /// The name of the member.
     pub member: SmolStr,
     /// The heal command for a shell, with placeholders instead of secrets.
     pub heal: String,

@@ -26,7 +26,6 @@ pub enum FinalHeal {
     Healed(ActiveFault),
     /// The fault may still be active.
     Failed {
-        /// The fault.
         fault: ActiveFault,
         /// How the last attempt failed.
         error: String,

@@ -14,9 +14,7 @@ use crate::maelstrom::service::Service;
 pub enum Member {
     /// A program under test.
     Program(Program),
-    /// A client.
     Client(Client<Line>),
-    /// A service.
     Service(Service),
 }
 

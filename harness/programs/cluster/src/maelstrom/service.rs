@@ -40,7 +40,6 @@ enum State {
 }
 
 impl Service {
-    /// The service of this name.
     pub(crate) fn new(name: &'static str, dialect: Dialect) -> Self {
         let state = match name {
             "lin-kv" => State::Linearizable(Store::default()),

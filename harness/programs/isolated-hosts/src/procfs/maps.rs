@@ -15,7 +15,6 @@ pub struct Mapping {
     pub offset: u64,
     /// Whether the process may execute it.
     pub is_code: bool,
-    /// Whether the process may write to it.
     pub is_writable: bool,
     /// Whether stores reach the file and other processes.
     pub is_shared: bool,
@@ -62,7 +61,6 @@ impl Mapping {
         self.path.starts_with("[vdso") || self.path.starts_with("[vvar")
     }
 
-    /// The last part of its path.
     pub fn file_name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or_default()
     }

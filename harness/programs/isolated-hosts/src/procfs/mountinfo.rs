@@ -56,7 +56,6 @@ impl MountInfo {
         self.mount_options.split(',').any(|option| option == name)
     }
 
-    /// Whether the mount forbids writes.
     pub fn is_read_only(&self) -> bool {
         self.has_option("ro")
     }

@@ -19,7 +19,6 @@ type Endpoint = (NodeId, u16);
 /// The broken connections that members may still hold.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BrokenConnections {
-    /// Their number.
     pub count: u64,
     /// How many of them have not been used since they broke. A write to such a connection still succeeds, and gets lost.
     pub unused: u64,

@@ -68,7 +68,6 @@ impl Draw<'_> {
     }
 }
 
-/// An object.
 pub struct Object {
     /// Its model, by name.
     pub model: &'static str,

@@ -25,7 +25,6 @@ pub enum Oracle {
     Lock,
 }
 
-/// The oracle of the model with this name.
 pub fn oracle(model: &str) -> Option<Oracle> {
     let one = |initial: &Value| vec![initial.clone()];
     let number = |initial: &Value| vec![initial.as_integer().unwrap_or(0).into()];

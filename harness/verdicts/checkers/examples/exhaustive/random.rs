@@ -22,7 +22,6 @@ const OPERATIONS: (u64, u64) = (5, 8);
 pub struct XorShift(u64);
 
 impl XorShift {
-    /// The numbers of this seed.
     pub fn new(seed: u64) -> Self {
         // Similar seeds must give different numbers, and a state of 0 would give only 0.
         let mut dice = Self(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1);
@@ -39,14 +38,11 @@ impl XorShift {
     }
 }
 
-/// One random history.
 #[derive(Debug)]
 pub struct Random {
-    /// The name of its model.
     pub model: &'static str,
     /// The initial value of the object; nil for the default of its model.
     pub initial: Value,
-    /// The operations.
     pub history: History,
     /// How they were drawn.
     pub style: Style,

@@ -51,7 +51,6 @@ pub const UNAUTHORISED: &str = "unauthorised accesses";
 
 /// An access after a revocation that no later grant excuses.
 pub struct Attempt<'a> {
-    /// The access.
     pub access: &'a Operation,
     /// Of the revocations that were in force, the one that was acknowledged first.
     revocation: &'a Operation,

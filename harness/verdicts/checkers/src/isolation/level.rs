@@ -20,7 +20,6 @@ pub enum Level {
     StrictSerializable,
 }
 
-/// The description of a level.
 pub struct LevelInfo {
     pub level: Level,
     /// The code of the guarantee.
@@ -33,7 +32,6 @@ pub struct LevelInfo {
 }
 
 impl Level {
-    /// The description of this level.
     pub fn info(self) -> &'static LevelInfo {
         &ALL[self as usize]
     }

@@ -97,7 +97,6 @@ guarantees! {
     STRICT_SERIALIZABLE: StrictSerializable,
 }
 
-/// Whether a guarantee of this code is an isolation level.
 pub(crate) fn is_level(code: &str) -> bool {
     ALL.iter().any(|info| info.code == code)
 }

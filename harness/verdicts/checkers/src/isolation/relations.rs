@@ -316,7 +316,6 @@ pub struct Readers {
 }
 
 impl Readers {
-    /// The readers of a history.
     pub fn of(history: &Transactions<'_>) -> Self {
         let mut readers = Vec::with_capacity(history.reads.all().len());
         for reader in 0..history.len() as u32 {
@@ -327,7 +326,6 @@ impl Readers {
         Self { rows, versions: history.versions.len() as u32 }
     }
 
-    /// The readers of this version.
     pub(crate) fn of_version(&self, version: u32) -> &[u32] {
         self.rows.row(version)
     }

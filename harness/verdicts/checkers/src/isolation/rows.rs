@@ -39,7 +39,6 @@ impl<T: Copy> Rows<T> {
         Self { starts, items: sorted }
     }
 
-    /// The items of a row.
     pub fn row(&self, row: u32) -> &[T] {
         let row = row as usize;
         &self.items[self.starts[row] as usize..self.starts[row + 1] as usize]

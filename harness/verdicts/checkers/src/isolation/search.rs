@@ -19,7 +19,6 @@ use super::saturation::{Pair, edges};
 use super::schedule::likely;
 use super::transactions::{Overwriter, Transactions};
 
-/// The result of the search.
 pub enum Found {
     /// For each pair, whether the first is the older one.
     Orders(Vec<bool>),

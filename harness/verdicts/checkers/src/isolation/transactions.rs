@@ -113,7 +113,6 @@ pub enum Overwriter {
 }
 
 impl<'a> Transactions<'a> {
-    /// Number of transactions.
     pub fn len(&self) -> usize {
         self.members.len()
     }

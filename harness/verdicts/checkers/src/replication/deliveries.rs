@@ -14,7 +14,6 @@ pub(crate) type Updates = Elements;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Update {
-    /// The identity of the update.
     pub name: UpdateName,
     /// The updates that the accepting replica had before; `None` if that replica recorded no
     /// delivery of it first.

@@ -46,7 +46,6 @@ pub(crate) const GUARANTEE: Guarantee = Guarantee {
 struct Accepted {
     epoch: u64,
     writer: NodeIndex,
-    /// The node that accepted it.
     node: NodeIndex,
     ns: u64,
 }

@@ -10,13 +10,10 @@ use super::{Replicated, Stamp, dotted};
 /// A sum, and a set of elements.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cart {
-    /// The sum.
     pub sum: PnCounter,
-    /// The elements.
     pub elements: OrSet,
 }
 
-/// A client's command on a cart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     /// Adds to the sum.
@@ -28,9 +25,7 @@ pub enum Command {
 /// An operation on the sum or on the elements.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Operation {
-    /// On its sum.
     Sum(pn_counter::Step),
-    /// On its elements.
     Elements(dotted::Change),
 }
 

@@ -100,12 +100,10 @@ pub struct Context {
 }
 
 impl Context {
-    /// Whether the dot is in the set.
     pub fn contains(&self, dot: Dot) -> bool {
         self.vector.contains(dot) || self.beyond.contains(&dot)
     }
 
-    /// All dots of the set.
     pub(crate) fn dots(&self) -> impl Iterator<Item = Dot> {
         let contiguous =
             self.vector.0.iter().flat_map(|(replica, last)| {
@@ -114,7 +112,6 @@ impl Context {
         contiguous.chain(self.beyond.iter().copied())
     }
 
-    /// Adds a dot.
     pub fn insert(&mut self, dot: Dot) {
         if self.vector.is_next(dot) {
             self.vector.advance(dot);
@@ -124,7 +121,6 @@ impl Context {
         }
     }
 
-    /// Adds all dots of the other set.
     pub fn merge(&mut self, other: &Self) {
         if !self.vector.covers(&other.vector) {
             self.vector.merge(&other.vector);

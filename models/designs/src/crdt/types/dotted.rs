@@ -29,7 +29,6 @@ pub struct Dotted {
 /// One update: it writes a value, removes some that its origin had seen, or both.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
-    /// The dot of the update.
     pub dot: Dot,
     /// The value that it writes, if any.
     pub value: Option<Value>,
@@ -54,7 +53,6 @@ impl Dotted {
         self.seen = kept;
     }
 
-    /// Applies an update.
     pub fn apply(&mut self, change: &Change) {
         for dot in &change.removed {
             self.values.remove(dot);
@@ -73,7 +71,6 @@ impl Dotted {
         delta
     }
 
-    /// Merges another state.
     pub fn merge(&mut self, other: &Self) {
         self.values.retain(|dot, _| !other.has_removed(*dot));
         for (dot, value) in &other.values {

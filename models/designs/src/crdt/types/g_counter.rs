@@ -19,9 +19,7 @@ pub struct GCounter(Counts);
 /// An addition to the count of a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Addition {
-    /// The replica.
     pub replica: ReplicaId,
-    /// The amount.
     pub amount: u64,
 }
 
@@ -31,7 +29,6 @@ impl GCounter {
         self.0.iter().fold(0, |sum, (_, amount)| sum.saturating_add(amount))
     }
 
-    /// The count of the replica.
     pub fn of(&self, replica: ReplicaId) -> u64 {
         self.0.get(replica)
     }

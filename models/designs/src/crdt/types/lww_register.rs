@@ -17,12 +17,10 @@ use super::{Replicated, Stamp};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LwwRegister(Option<Write>);
 
-/// A write.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Write {
     /// The time of the write; no two writes have the same.
     pub time: Timestamp,
-    /// The value.
     pub value: Value,
 }
 

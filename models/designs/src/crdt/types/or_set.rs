@@ -17,10 +17,8 @@ use super::{Replicated, Stamp};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrSet(Dotted);
 
-/// A client's command on a set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// Adds the element.
     Add(Value),
     /// Removes the element, with all adds of it that this replica has seen.
     Remove(Value),

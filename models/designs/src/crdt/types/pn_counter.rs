@@ -8,7 +8,6 @@ use wrack_history::Value;
 use super::g_counter::{Addition, GCounter};
 use super::{Replicated, Stamp};
 
-/// A counter.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PnCounter {
     /// The sum of all additions.
@@ -20,7 +19,6 @@ pub struct PnCounter {
 /// An addition or a subtraction by a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {
-    /// Adds the amount.
     Add(Addition),
     /// Subtracts the amount.
     Take(Addition),

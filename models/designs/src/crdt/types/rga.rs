@@ -27,7 +27,6 @@ use wrack_history::Value;
 use super::causality::ReplicaId;
 use super::{Replicated, Stamp};
 
-/// The identifier of a letter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Id {
     /// Greater than that of every letter that its writer had seen.
@@ -115,7 +114,6 @@ pub enum Command {
     Insert {
         /// The index among the visible letters, from 0.
         at: usize,
-        /// The letter.
         letter: Value,
     },
     /// Deletes the letter at this index; has no effect if there is none.
@@ -128,13 +126,10 @@ pub enum Command {
 /// An edit that refers to letters by identifier instead of index.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Edit {
-    /// Inserts a letter.
     Insert {
-        /// Its identifier.
         id: Id,
         /// The letter before it; none at the start.
         after: Option<Id>,
-        /// The letter.
         letter: Value,
     },
     /// Deletes the letter with this identifier, if any.

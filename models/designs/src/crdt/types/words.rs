@@ -11,7 +11,6 @@ use wrack_sim::chance::Digest;
 use super::rga::{self, Edit, Rga};
 use super::{Replicated, Stamp, or_set};
 
-/// A text of words.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Words(Rga);
 

@@ -211,7 +211,6 @@ impl PolicyKeys {
         merged
     }
 
-    /// The same keys without health checks.
     pub(crate) fn without_health(self) -> Self {
         Self { health: Switch::Unset, ..self }
     }

@@ -11,7 +11,6 @@ use wrack_metrics::{Contributor, ContributorKind};
 /// Fewer bad requests could have hit a few clients by chance.
 const CLIENT_REQUESTS_MIN: usize = 20;
 
-/// A stretch of time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Period {
     pub from_ns: u64,

@@ -37,7 +37,6 @@ use crate::context::SystemContext;
 const PIECE: usize = 16_384;
 const PIECES_MAX: usize = 64;
 
-/// All proxies of a run.
 pub(super) struct Proxies {
     links: Arc<Links>,
     /// For each member and client, the addresses at which it reaches the members.

@@ -32,7 +32,6 @@ pub struct Attempt {
 
 /// Where and when gdb attaches.
 pub struct Attachment<'a> {
-    /// The member.
     pub member: NodeIndex,
     /// The name of one of its programs; by default the one that has worked most.
     pub program: Option<&'a str>,

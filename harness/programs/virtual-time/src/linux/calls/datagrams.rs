@@ -25,7 +25,6 @@ const HEADER_BYTES: usize = 16;
 const MESSAGES_MAX: usize = 1_024;
 const CONTROL_MAX: usize = 20_480;
 
-/// A control message.
 pub struct Control {
     level: i32,
     kind: i32,

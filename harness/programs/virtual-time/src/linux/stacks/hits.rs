@@ -28,7 +28,6 @@ pub struct CodeLocation {
     pub trace: Trace,
 }
 
-/// A fault has hit a member.
 pub struct FaultHit {
     pub ns: u64,
     pub host: usize,

@@ -7,7 +7,6 @@ use wrack_history::{Operation, Outcome, Value};
 
 use super::{entry, list, some_order};
 
-/// The settings of a lock.
 #[derive(Clone, Copy)]
 pub struct Settings {
     ttl_ns: Option<u64>,

@@ -29,7 +29,6 @@ pub(super) type Decision = (Answer, &'static str);
 /// An operation that took effect or may have taken effect.
 #[derive(Clone, Debug)]
 pub(super) struct Call<S> {
-    /// The step of the model.
     pub step: S,
     /// Whether it reads, overwrites or changes the state.
     pub effect: Effect,

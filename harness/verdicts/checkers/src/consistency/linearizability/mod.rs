@@ -193,9 +193,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
 /// The verdict on one key, without an explanation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyVerdict {
-    /// The key.
     pub key: SmolStr,
-    /// The verdict.
     pub verdict: Verdict,
     /// The algorithm that decided; empty if the model cannot read an operation.
     pub algorithm: &'static str,

@@ -28,7 +28,6 @@ impl<T> Window<T> {
         self.values.get(usize::try_from(index.checked_sub(self.start)?).ok()?)
     }
 
-    /// The mutable value at an index.
     #[inline]
     pub fn get_mut(&mut self, index: u64) -> Option<&mut T> {
         self.values.get_mut(usize::try_from(index.checked_sub(self.start)?).ok()?)
