@@ -208,14 +208,14 @@ each_step() {
     "$visit" build ci source "build of program and tests" build_all
     "$visit" clippy ci build "lints of Rust" lint no_warnings
     "$visit" dist all source "build of the program for packages" build_release
+    "$visit" gate ci program "gate: all variants over $seeds seeds, one of them twice" gate
+    "$visit" references ci program "reference designs with other clients and networks, seed $first" \
+        "$wrack" references --seeds "$first..$((first + 1))" --out "$artifacts/references"
     "$visit" tests ci program "unit and integration tests" rust_tests
     "$visit" doctests ci build "examples in the documentation" cargo_test --doc
     "$visit" browser ci program "reports in a browser" bash tools/browser.sh "$wrack" "$scratch" "$artifacts/report"
     "$visit" no-fsync ci build "example service without fsync" cargo_test --features kv-service/no-fsync --test holds without_fsync
     "$visit" releases ci build "examples and new projects of releases: $releases" python3 -B tools/releases/projects.py "$releases" "${build[@]}"
-    "$visit" gate ci program "gate: all variants over $seeds seeds, one of them twice" gate
-    "$visit" references ci program "reference designs with other clients and networks, seed $first" \
-        "$wrack" references --seeds "$first..$((first + 1))" --out "$artifacts/references"
     "$visit" systems ci program "etcd and an HTTP service on isolated hosts, as an ordinary user" bash tools/systems.sh "$wrack"
 
     "$visit" rustdoc all source "documentation without warnings" lint env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --lib
@@ -263,7 +263,11 @@ should_run() {
 run_step() {
     local name=$1 tier=$2 description=$4
     should_run "$name" "$tier" || return 0
-    step "[$name] $description" "${@:5}"
+    case $mode/$name in
+        # These only compute, so they can fill the time in which tests wait for real programs.
+        tier/gate | tier/references) background_step "[$name] $description" "${@:5}" ;;
+        *) step "[$name] $description" "${@:5}" ;;
+    esac
     case $name in
         build | quick-build) if failed; then finish; fi ;;
         dist) failed || wrack=$(cat "$scratch/program") ;;

@@ -9,8 +9,8 @@ set -euo pipefail
 # Beyond those in the development profile, these crates save the full suite more time than their optimisation takes.
 # Level z compiles fastest, but calls the generic functions of unoptimised crates where they have them.
 case ${CARGO_PKG_NAME:-} in
-    wrack-engines | wrack-guarantees | wrack-nemesis | wrack-redaction | wrack-symbols | wrack-tracee) level=2 ;;
-    wrack-checkers | wrack-designs | wrack-metrics | wrack-parts | wrack-runner | wrack-virtual-time) level=z ;;
+    wrack-designs | wrack-engines | wrack-guarantees | wrack-nemesis | wrack-parts | wrack-redaction | wrack-symbols | wrack-tracee) level=2 ;;
+    wrack-checkers | wrack-metrics | wrack-runner | wrack-virtual-time) level=z ;;
     *) level=0 ;;
 esac
 

@@ -4,6 +4,7 @@
 rm -rf "${logs:?}"
 mkdir -p "$logs"
 steps=0
+background_pipes=()
 
 # step NAME COMMAND...: runs the command, and keeps its output, exit code and times for summary.py. A failure does not
 # end the script; `failed` tells of it. A command that cannot run on this machine prints why, and exits with 77.
@@ -19,6 +20,16 @@ step() {
     set -e
     # The decimal mark of `time` depends on the language.
     printf '%s\t%s\t%s\n' "$code" "$(tr , . <"$file.time")" "$name" >"$file.step"
+}
+
+# background_step NAME COMMAND...: runs a step at the lowest priority, beside the steps that follow. It gets the processor
+# time that those leave unused, for example while a test waits for a server. `finish` waits for it, and prints its output.
+background_step() {
+    local pipe
+    # Unlike a job started with &, this one ends on Ctrl-C.
+    exec {pipe}< <(renice -n 19 -p "$BASHPID" >/dev/null || true; output=$(step "$@"); printf '%s\n' "$output")
+    background_pipes+=("$pipe")
+    steps=$((steps + 1))
 }
 
 # lint COMMAND...: a check that a newer compiler or linter can fail. That is an error if `ci` is true, else a warning.
@@ -38,6 +49,8 @@ failed() {
 
 # finish [NOTE]: prints the summary, and ends the script with its exit code.
 finish() {
-    python3 "$(dirname "${BASH_SOURCE[0]}")/summary.py" "$logs" "$@"
+    local pipe
+    for pipe in ${background_pipes[@]+"${background_pipes[@]}"}; do cat <&"$pipe"; done
+    python3 "$(dirname "${BASH_SOURCE[0]}")/summary.py" "$logs" "$SECONDS" "$@"
     exit
 }

@@ -1,9 +1,10 @@
 """Ends ci/test.sh: the time of each step, failed, skipped and retried tests, and the counts.
 
-usage: tools/summary.py FOLDER [NOTE]
+usage: tools/summary.py FOLDER SECONDS [NOTE]
 
 FOLDER contains NN.log and NN.step for each step. NN.step is one line with tabs: exit code, seconds,
-seconds of processor time in user and in kernel mode, and name. NOTE is printed above the counts.
+seconds of processor time in user and in kernel mode, and name. SECONDS is the elapsed time of all
+steps, some of which overlap. NOTE is printed above the counts.
 Exits with 1 if a test failed, or if CI is `true` and a test that is not optional did not run.
 """
 
@@ -114,7 +115,7 @@ def minutes(seconds: float) -> str:
     return "{:3}:{:02}".format(*divmod(round(seconds), 60))
 
 
-def main(folder: Path, note: str = "") -> int:
+def main(folder: Path, seconds: float, note: str = "") -> int:
     """Prints the summary, and returns the exit code."""
     steps = [read(path) for path in sorted(folder.glob("*.step"))]
     tally = Tally()
@@ -122,7 +123,6 @@ def main(folder: Path, note: str = "") -> int:
     for step in steps:
         tally.add(step)
         print(f"{minutes(step.seconds)}  {minutes(step.processor_seconds)}  {step.name}")
-    seconds = sum(step.seconds for step in steps)
     processor_seconds = sum(step.processor_seconds for step in steps)
     print(f"{minutes(seconds)}  {minutes(processor_seconds)}  in total")
 
@@ -145,4 +145,4 @@ def main(folder: Path, note: str = "") -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(Path(sys.argv[1]), *sys.argv[2:]))
+    sys.exit(main(Path(sys.argv[1]), float(sys.argv[2]), *sys.argv[3:]))

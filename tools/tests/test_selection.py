@@ -23,7 +23,8 @@ FLAGS = f"{WRAPPER} --workspace --features wrack/clients --locked"
 
 
 def steps(output: str) -> list[str]:
-    return re.findall(r"^== \[(.+?)]", output, re.MULTILINE)
+    """The steps in the summary, in the order in which they started."""
+    return re.findall(r"^ *\d+:\d\d +\d+:\d\d  \[(.+?)]", output, re.MULTILINE)
 
 
 class Selection(unittest.TestCase):

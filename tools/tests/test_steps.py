@@ -36,6 +36,13 @@ class Steps(unittest.TestCase):
         steps = "two() { false; true; }; step a two; step b true"
         self.check(steps, (1, 1), "a: exit code 1", "1 passed, 1 failed, 0 skipped")
 
+    def test_a_background_step_runs_beside_the_next_one_and_its_failure_counts(self):
+        steps = """mkfifo "$logs/met"
+            late() { timeout 60 cat "$logs/met"; sleep 0.2; return 3; }
+            background_step a late
+            step b timeout 60 tee "$logs/met" </dev/null"""
+        self.check(steps, (1, 1), "a: exit code 3", "1 passed, 1 failed, 0 skipped")
+
     def test_a_failed_test_is_named(self):
         output = "test x::y ... FAILED\ntest result: FAILED. 1 passed; 1 failed; 0 ignored"
         steps = f"cargo() {{ echo '{output}'; return 101; }}; step a cargo"
