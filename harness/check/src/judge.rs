@@ -8,7 +8,7 @@ use std::time::Duration;
 use std::{panic, thread};
 
 use wrack_checkers::blind_writes::uses_result;
-use wrack_checkers::{Evidence, by_code, phrase, vacuity};
+use wrack_checkers::{Derived, Evidence, Names, by_code, phrase, vacuity};
 use wrack_guarantees::sequential::{ALL, OwnModel, Specification, observes};
 use wrack_history::{History, Judgement, Operation, Settings, Value, Verdict};
 
@@ -73,7 +73,8 @@ impl Task {
         let linearizability = by_code(CODE).expect("every build has this checker");
         let usual = Evidence::of_history(&history, model);
         let states_max = states_max.unwrap_or(usual.states_max);
-        let evidence = Evidence { own_models, initial, states_max, ..usual };
+        let derived = Derived::default().with_names(Names::Numbered);
+        let evidence = Evidence { own_models, initial, states_max, derived, ..usual };
         let mut judgement = linearizability.judge(&evidence, &Settings::default());
         if own_model.is_some() {
             // Only the built-in models say which functions are reads.

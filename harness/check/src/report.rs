@@ -1,10 +1,10 @@
 //! The verdict on a history, and its counterexample as text.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::{self, Debug, Display};
 use std::sync::Arc;
 
-use wrack_checkers::{clients, phrase};
+use wrack_checkers::{Names, phrase};
 use wrack_history::{Anomaly, History, Judgement, Moment, Operation, Outcome, Verdict};
 
 /// The columns between two events of a counterexample.
@@ -21,11 +21,7 @@ pub struct Report {
 }
 
 impl Report {
-    pub(crate) fn new(history: Arc<History>, mut judgement: Judgement, has_clock: bool) -> Self {
-        let names =
-            history.operations.iter().map(|operation| (operation.process, client(operation)));
-        let names = BTreeMap::from_iter(names);
-        clients::rename(&mut judgement, &|process| names.get(&process).map(String::as_str));
+    pub(crate) fn new(history: Arc<History>, judgement: Judgement, has_clock: bool) -> Self {
         Self { history, judgement, has_clock }
     }
 
@@ -123,7 +119,7 @@ impl Report {
 }
 
 fn client(operation: &Operation) -> String {
-    format!("client {}", operation.session)
+    Names::Numbered.client(operation)
 }
 
 impl Display for Report {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use wrack_checkers::profile::End;
-use wrack_checkers::{Derived, Evidence, Guarantee, Judge};
+use wrack_checkers::{Derived, Evidence, Guarantee, Judge, Names};
 use wrack_guarantees::Code;
 use wrack_history::catalogue::{DesignInfo, defaults};
 use wrack_history::derived_timer::DerivedTimer;
@@ -167,6 +167,7 @@ fn judgements_and_bounds(
     let readers = final_sessions(record);
     let is_still = vacuity::is_still(&record.recording.history, &readers);
     let modelled = record.modelled(request.scenario);
+    let names = Names::of_run(&record.names, record.clients);
     let evidence_of = |history| Evidence {
         history,
         facts: &record.recording.facts,
@@ -179,6 +180,7 @@ fn judgements_and_bounds(
         real_time: true,
         derived: Derived::with_final_sessions(readers.clone())
             .with_clients(record.clients)
+            .with_names(names)
             .of_black_box(request.design.abilities.is_black_box)
             .with_events(&record.events),
     };
@@ -229,9 +231,8 @@ fn judgements_and_bounds(
         judgements.extend(record.watched.iter().find(has_failed).cloned());
     }
     if request.design.abilities.is_black_box {
-        wrack_checkers::judge_damage(&modelled, &mut judgements);
+        wrack_checkers::judge_damage(names, &modelled, &mut judgements);
     }
-    wrack_checkers::clients::name_in_run(&mut judgements, &evidence_of(&record.recording.history));
     (judgements, extended_bounds)
 }
 

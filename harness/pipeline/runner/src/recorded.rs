@@ -10,9 +10,10 @@ mod times;
 
 use std::collections::BTreeSet;
 
+use clients::Clients;
 use properties::Properties;
 use wrack_checkers::extent::{self, Violated};
-use wrack_checkers::{Evidence, Guarantee, Levels, Timing};
+use wrack_checkers::{Derived, Evidence, Guarantee, Levels, Timing};
 use wrack_guarantees::Code;
 use wrack_guarantees::sequential::{ModelError, Specification};
 use wrack_history::catalogue::ParameterKind;
@@ -124,7 +125,6 @@ fn check_with_doubts(
         let reason = damage.words.clone();
         doubt(&mut check, Verdict::Valid, &reason);
     }
-    clients::name(&mut check);
     check
 }
 
@@ -160,11 +160,13 @@ fn check_as_read(
     let is_broker = properties.functions.contains(&"publish")
         || assumed.iter().any(|said| said.name == DELIVERIES);
     let guarantees = guarantees(question, &initial, is_broker);
+    let clients = Clients::of(&assumed);
     let evidence = Evidence {
         initial: &initial,
         states_max: question.states_max,
         own_models: question.own.models(),
         real_time,
+        derived: Derived::default().with_names(clients.names()),
         ..Evidence::of_history(&history, question.model)
     };
     let timing = Timing::of(&evidence, beside.clock_error_ns);
@@ -187,7 +189,7 @@ fn check_as_read(
     if judgements.iter().all(|judgement| judgement.verdict == Verdict::Unknown) {
         orders.clear();
     }
-    wrack_checkers::judge_damage(&history, &mut judgements);
+    wrack_checkers::judge_damage(clients.names(), &history, &mut judgements);
     let is_linearizable =
         |judgement: &Judgement| judgement.code == Code::Lin && judgement.verdict == Verdict::Valid;
     let (mut linearizations, mut uncertified) = (Vec::new(), Vec::new());
@@ -225,12 +227,15 @@ fn check_as_read(
         extent.is_complete &= beside.clock_error_ns.is_none();
         extents.push(extent);
     }
+    let nodes = clients.nodes();
     let run = Run {
         verdict: verdict.unwrap_or(Verdict::Unknown),
         expected: "valid".to_owned(),
         counts: history.counts(),
         phases: Phases { end_ns, ..Phases::default() },
         faults,
+        clients: nodes.len() as u32,
+        nodes,
         picture: Picture { extents, ..Picture::default() },
         judgements,
         history,

@@ -10,6 +10,7 @@ use wrack_history::event::Event;
 use wrack_history::run::Phases;
 use wrack_history::{Fact, FactRecord, History, Moment, NodeIndex, Operation, SmolStr, Value};
 
+use crate::Names;
 use crate::support::applied::AppliedOrder;
 use crate::support::effects;
 
@@ -52,6 +53,8 @@ pub struct Derived<'a> {
     pub(crate) final_sessions: Option<Range<u32>>,
     /// The number of clients, for [`Operation::client`].
     pub(crate) clients: u32,
+    /// What explanations call the clients.
+    names: Names<'a>,
     /// Whether the nodes are programs that record no effects.
     pub(crate) is_black_box: bool,
     /// What Wrack observed of these programs.
@@ -68,6 +71,11 @@ impl<'a> Derived<'a> {
 
     pub fn with_clients(self, clients: u32) -> Self {
         Self { clients, ..self }
+    }
+
+    /// The same, with names for the clients.
+    pub fn with_names(self, names: Names<'a>) -> Self {
+        Self { names, ..self }
     }
 
     /// The same, and says whether the nodes are programs that record no effects.
@@ -113,7 +121,8 @@ impl<'a> Evidence<'a> {
     pub(crate) fn with_history<'h>(&'h self, history: &'h History) -> Evidence<'h> {
         let derived = Derived::default()
             .of_black_box(self.derived.is_black_box)
-            .with_events(self.derived.events);
+            .with_events(self.derived.events)
+            .with_names(self.names());
         let Self {
             facts, nodes, phases, model, own_models, initial, states_max, real_time, ..
         } = *self;
@@ -142,6 +151,11 @@ impl<'a> Evidence<'a> {
     /// The evidence with the recorded times; `None` if this one has them.
     pub(crate) fn as_recorded(&self) -> Option<Evidence<'_>> {
         self.derived.recorded.map(|history| self.with_history(history))
+    }
+
+    /// What explanations call the clients.
+    pub(crate) fn names(&self) -> Names<'a> {
+        self.derived.names
     }
 
     /// Whether only clients observed the system.

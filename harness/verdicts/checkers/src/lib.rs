@@ -14,7 +14,6 @@
 #[cfg(feature = "all")]
 mod application;
 pub mod blind_writes;
-pub mod clients;
 #[cfg(feature = "all")]
 mod commit;
 mod consistency;
@@ -29,6 +28,7 @@ pub mod guards;
 mod health;
 #[cfg(feature = "all")]
 mod isolation;
+mod names;
 #[cfg(feature = "all")]
 mod objects;
 #[cfg(all(test, feature = "all"))]
@@ -44,6 +44,7 @@ pub use consistency::linearizability::{KeyVerdict, Witness, is_linearizable, ver
 pub use evidence::{Derived, Evidence, STATES_MAX};
 #[cfg(feature = "all")]
 pub use health::liveness::{COLLAPSE_RULE, judge_late_progress};
+pub use names::Names;
 pub use wrack_guarantees::{
     Code, EXCESSES, EXIT, LOST_WRITES, UNLISTED_ANOMALIES, UNVERIFIED_WRITES, VIOLATIONS, WATCH,
     code_of, explanation, is_transactional, judges_siblings, knows_model, names, phrase, profile,

@@ -46,8 +46,8 @@ use crate::support::changes::{Kind, Objects, Seen, Sight};
 use crate::support::register::is_ok_read;
 use crate::support::tally::{KeepFirst, Tally, some_ids};
 use crate::support::versions::versions;
-use crate::support::words::{list, sentence, told};
-use crate::{Code, Evidence};
+use crate::support::words::list;
+use crate::{Code, Evidence, Names};
 use known::Known;
 use merged::Merged;
 use some::{AnyOrder, Cycle};
@@ -91,6 +91,7 @@ pub(crate) fn kind(code: &str) -> &'static str {
 /// The source of the version that an operation violates.
 #[derive(Clone, Copy)]
 pub(crate) struct Knowledge<'a> {
+    pub names: Names<'a>,
     /// The operation that provided the version.
     pub origin: &'a Operation,
     /// If another session wrote the version: the read that returned it, and the write.
@@ -157,13 +158,14 @@ pub(crate) fn judge_apart(
     let judged = match (versions(evidence), Kind::of(evidence)) {
         (Ok(keys), _) => {
             let timeline = Timeline::known(&keys, evidence);
-            all.iter_mut().for_each(|(rule, one)| judge_known(one, &timeline, *rule));
+            all.iter_mut()
+                .for_each(|(rule, one)| judge_known(evidence.names(), one, &timeline, *rule));
             Ok(())
         }
         (Err(_), Some(kind)) => {
             let seen = if acknowledged { Seen::Acknowledged } else { Seen::InItsSession };
             Objects::of(evidence, kind).by_key(Sight::new(clocks, seen)).map(|keys| {
-                let merged = Merged::of(&keys);
+                let merged = Merged::of(evidence.names(), &keys);
                 for (rule, judgement) in &mut all {
                     judgement.algorithm = Some(kind.algorithm());
                     merged.judge(judgement, *rule);
@@ -183,7 +185,7 @@ pub(crate) fn judge_apart(
 }
 
 /// Compares every obligation with the recorded order of versions.
-fn judge_known(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
+fn judge_known(names: Names<'_>, judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
     let mut order = Known::new(timeline);
     timeline.sweep(rule, &mut order);
     examine(judgement, timeline, rule);
@@ -203,6 +205,7 @@ fn judge_known(judgement: &mut Judgement, timeline: &Timeline<'_>, rule: Rule) {
     in_time.order_by(|(access, _)| access.operation.complete);
     for (access, newest) in in_time.into_iter().filter(|(access, _)| told.insert(access.key)) {
         let knowledge = Knowledge {
+            names,
             origin: timeline.operation(newest.origin),
             followed: newest.read.and_then(|read| timeline.followed(read)),
         };
@@ -252,7 +255,10 @@ impl Open<'_, '_> {
         }
         for (operation, later) in &self.timeline.unplaced {
             tally.look(operation, true);
-            judgement.keep_first(unwritten(operation, *later), Conflict::new(*operation, *later));
+            judgement.keep_first(
+                unwritten(self.evidence.names(), operation, *later),
+                Conflict::new(*operation, *later),
+            );
         }
         let unwritten = match self.timeline.unplaced.len() {
             0 => String::new(),
@@ -302,7 +308,8 @@ impl Open<'_, '_> {
 }
 
 fn older(operation: &Operation, knowledge: Knowledge<'_>, rule: Rule) -> Anomaly {
-    let (what, why) = (sentence(operation), (rule.known)(knowledge));
+    let names = knowledge.names;
+    let (what, why) = (names.sentence(operation), (rule.known)(knowledge));
     let followed = knowledge.followed.map(|(read, write)| [write.id, read.id]);
     let mut operations = vec![knowledge.origin.id, operation.id];
     operations.extend(followed.into_iter().flatten());
@@ -310,18 +317,19 @@ fn older(operation: &Operation, knowledge: Knowledge<'_>, rule: Rule) -> Anomaly
     operations.dedup();
     let explanation = Wording::new(kind(rule.code), format!("{what}{why}")).with_proof(format!(
         "{}, and {}",
-        told(knowledge.origin),
-        told(operation)
+        names.told(knowledge.origin),
+        names.told(operation)
     ));
     Anomaly { operations, ..anomaly_of(operation, explanation) }
 }
 
 /// The anomaly of a read or cas that found a value before any write of it.
-fn unwritten(operation: &Operation, later: Option<&Operation>) -> Anomaly {
+fn unwritten(names: Names<'_>, operation: &Operation, later: Option<&Operation>) -> Anomaly {
     let why = later.map_or("no earlier write of that value took effect".to_owned(), |write| {
         format!("{} did not begin until {}", call(write), duration::seconds(write.invoke.ns))
     });
-    let explanation = Wording::new("Unwritten value", format!("{}, but {why}", told(operation)));
+    let explanation =
+        Wording::new("Unwritten value", format!("{}, but {why}", names.told(operation)));
     Anomaly {
         operations: some_ids(later.into_iter().chain([operation])),
         ..anomaly_of(operation, explanation)
@@ -329,8 +337,11 @@ fn unwritten(operation: &Operation, later: Option<&Operation>) -> Anomaly {
 }
 
 /// The anomaly of an operation that has no place among the changes of its key.
-fn unplaced(operation: &Operation, why: &str) -> Anomaly {
-    anomaly_of(operation, Wording::new("Impossible read", format!("{}, {why}", told(operation))))
+fn unplaced(names: Names<'_>, operation: &Operation, why: &str) -> Anomaly {
+    anomaly_of(
+        operation,
+        Wording::new("Impossible read", format!("{}, {why}", names.told(operation))),
+    )
 }
 
 /// How a session made a version: `wrote`.

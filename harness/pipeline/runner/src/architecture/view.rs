@@ -12,7 +12,7 @@ use std::ops::Range;
 
 use wrack_architecture::store::shift_nodes;
 use wrack_architecture::{Architecture, Part, PartId, PublicEndpoint, Store};
-use wrack_checkers::{Derived, Evidence};
+use wrack_checkers::{Derived, Evidence, Names};
 use wrack_guarantees::Code;
 use wrack_history::action::own_role;
 use wrack_history::catalogue::defaults;
@@ -164,6 +164,7 @@ impl<'a> View<'a> {
             states_max: STATES_MAX,
             derived: Derived::with_final_sessions(readers)
                 .with_clients(observed.clients)
+                .with_names(Names::of_run(observed.names, observed.clients))
                 .of_black_box(!has_facts)
                 .with_store(observed.facts, self.subject().nodes.clone()),
             ..Evidence::of_history(

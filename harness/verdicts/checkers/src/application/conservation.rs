@@ -95,9 +95,9 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 continue;
             };
             wrong += 1;
-            let (process, at) = (read.process, done_at(read));
+            let (client, at) = (evidence.names().client(read), done_at(read));
             let explanation =
-                Wording::new(kind, format!("process {process} read {why}{} at {at}", within(read)));
+                Wording::new(kind, format!("{client} read {why}{} at {at}", within(read)));
             judgement.keep_first(anomaly_of(read, explanation), Conflict::alone(read));
         }
         totals.extend(expected.total);

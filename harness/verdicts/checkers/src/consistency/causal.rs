@@ -45,8 +45,8 @@ use crate::phrase::call;
 use crate::support::anomaly::{anomaly_among, conflict_among, named_key};
 use crate::support::tally::{KeepFirst, Tally};
 use crate::support::unique::Unique;
-use crate::support::words::{brief_list, keyed, list, sentence, told};
-use crate::{Evidence, Guarantee, Judge, doubted};
+use crate::support::words::{brief_list, list};
+use crate::{Evidence, Guarantee, Judge, Names, doubted};
 use graph::{Graph, Unit};
 pub(crate) use patterns::{Pattern, contradiction};
 
@@ -101,7 +101,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         if let Some(last) = pattern.accesses.last() {
             tally.look(unique.accesses[*last as usize].operation, true);
         }
-        let (anomaly, conflict) = anomaly(&unique, pattern);
+        let (anomaly, conflict) = anomaly(evidence.names(), &unique, pattern);
         judgement.keep_first(anomaly, conflict);
     }
     judgement.observed = Some(format!("{} bad patterns", patterns.len()));
@@ -111,15 +111,19 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
 }
 
 /// Describes a bad pattern with its operations.
-pub(crate) fn anomaly(unique: &Unique<'_>, pattern: &Pattern) -> (Anomaly, Conflict) {
+pub(crate) fn anomaly(
+    names: Names<'_>,
+    unique: &Unique<'_>,
+    pattern: &Pattern,
+) -> (Anomaly, Conflict) {
     let operation = |access: &u32| unique.accesses[*access as usize].operation;
     let operations: Vec<_> = pattern.accesses.iter().map(operation).collect();
-    let told: Vec<String> = operations.iter().copied().map(told).collect();
+    let told: Vec<String> = operations.iter().map(|one| names.told(one)).collect();
     let mut conflict = conflict_among(&operations);
     let headline = match (pattern.name, operations.as_slice()) {
         ("ThinAirRead", [read]) => Wording::new(
             "Unwritten value",
-            format!("{}, but no client wrote that value", sentence(read)),
+            format!("{}, but no client wrote that value", names.sentence(read)),
         ),
         ("WriteCOInitRead" | "WriteHBInitRead" | "WriteCORead", [.., write, read]) => {
             conflict = Conflict::between(*read, *write);
@@ -127,13 +131,13 @@ pub(crate) fn anomaly(unique: &Unique<'_>, pattern: &Pattern) -> (Anomaly, Confl
                 "Causality violation",
                 format!(
                     "{} and missed {}, which causally preceded it",
-                    sentence(read),
+                    names.sentence(read),
                     call(write)
                 ),
             )
         }
         _ => {
-            let nouns: Vec<String> = operations.iter().copied().map(keyed).collect();
+            let nouns: Vec<String> = operations.iter().map(|one| names.keyed(one)).collect();
             Wording::new("Ordering cycle", format!("no single order fits {}", brief_list(&nouns)))
         }
     };

@@ -7,12 +7,13 @@ use std::collections::BTreeSet;
 use wrack_history::duration::seconds;
 use wrack_history::{Anomaly, Conflict, History, Judgement, Operation, Outcome, Value};
 
+use crate::Names;
 use crate::consistency::phantom::GUARANTEE;
 use crate::explanation::Wording;
 use crate::support::anomaly::anomaly_of;
 use crate::support::register::is_refused;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{done_at, noun, of};
+use crate::support::words::{done_at, of};
 
 /// The beginning of the error of a read whose answer was complete, successful and malformed.
 pub const DAMAGED: &str = "the answer is damaged: ";
@@ -32,7 +33,7 @@ const CHANGES: [&str; 11] = [
 ];
 
 /// Adds the damaged reads of a history to the judgement of PHANTOM, also if that was not asked for.
-pub fn judge_damage(history: &History, judgements: &mut Vec<Judgement>) {
+pub fn judge_damage(names: Names<'_>, history: &History, judgements: &mut Vec<Judgement>) {
     let code = GUARANTEE.info.code;
     let damaged = history.operations.iter().filter_map(|read| {
         Some((read, read.details.as_ref()?.error.as_ref()?.strip_prefix(DAMAGED)?))
@@ -45,7 +46,8 @@ pub fn judge_damage(history: &History, judgements: &mut Vec<Judgement>) {
         });
         judgements[place].examine("damaged reads", 1);
         let change = last_change(history, read);
-        judgements[place].keep_first(anomaly(read, data, change), Conflict::new(read, change));
+        judgements[place]
+            .keep_first(anomaly(names, read, data, change), Conflict::new(read, change));
     }
 }
 
@@ -73,20 +75,18 @@ fn objects(transaction: &Operation, is_kind: fn(&str) -> bool) -> BTreeSet<&Valu
     .collect()
 }
 
-fn anomaly(read: &Operation, data: &str, change: Option<&Operation>) -> Anomaly {
+fn anomaly(names: Names<'_>, read: &Operation, data: &str, change: Option<&Operation>) -> Anomaly {
     let last = change.map_or(String::new(), |change| {
         let end = match change.is_ok() {
             true => format!("acknowledged at {}", done_at(change)),
             false => format!("invoked at {} with unknown outcome", seconds(change.invoke.ns)),
         };
-        format!("the last change was {}, {end}", noun(change))
+        format!("the last change was {}, {end}", names.noun(change))
     });
-    let (process, key, at) = (read.process, of(read), done_at(read));
-    let explanation = Wording::new(
-        "Corrupt read",
-        format!("process {process} read damaged data{key} at {at}: {data}"),
-    )
-    .with_proof(last);
+    let (client, key, at) = (names.client(read), of(read), done_at(read));
+    let explanation =
+        Wording::new("Corrupt read", format!("{client} read damaged data{key} at {at}: {data}"))
+            .with_proof(last);
     let operations = change.into_iter().chain([read]).map(|operation| operation.id).collect();
     Anomaly { operations, ..anomaly_of(read, explanation) }
 }
@@ -101,7 +101,7 @@ mod tests {
         let (mut history, mut judgements) = (history(text), Vec::new());
         let read = history.operations.iter_mut().find(|one| one.process == 2).unwrap();
         read.details.get_or_insert_default().error = Some(error.into());
-        judge_damage(&history, &mut judgements);
+        judge_damage(crate::Names::Processes, &history, &mut judgements);
         let anomalies = judgements.iter().flat_map(|judgement| &judgement.anomalies);
         assert_eq!(Vec::from_iter(anomalies.map(ToString::to_string)), expected);
     }

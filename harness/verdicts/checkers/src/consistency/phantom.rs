@@ -24,7 +24,7 @@ use crate::support::register::{found, is_refused, left};
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::KeepFirst;
 use crate::support::words::{done_at, reading, within};
-use crate::{Evidence, Guarantee, Judge, doubted};
+use crate::{Evidence, Guarantee, Judge, Names, doubted};
 
 pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -72,7 +72,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
                 continue;
             };
             let conflict = Conflict::new(read, sources.best.get(value).copied());
-            judgement.keep_first(sources.anomaly(value, read), conflict);
+            judgement.keep_first(sources.anomaly(evidence.names(), value, read), conflict);
         }
     }
     judgement
@@ -134,7 +134,7 @@ impl<'a> Sources<'a> {
         self.initial.contains(value) || self.best.get(value).is_some_and(explains)
     }
 
-    fn anomaly(&self, value: &Value, read: &Operation) -> Anomaly {
+    fn anomaly(&self, names: Names<'_>, value: &Value, read: &Operation) -> Anomaly {
         let source = self.best.get(value).copied();
         let why = match source {
             None => "no client wrote it".to_owned(),
@@ -153,11 +153,9 @@ impl<'a> Sources<'a> {
             true => reading(read),
             false => format!("{value}{}", within(read)),
         };
-        let (process, at) = (read.process, done_at(read));
-        let explanation = Wording::new(
-            "Unwritten value",
-            format!("process {process} read {found} at {at}, but {why}"),
-        );
+        let (client, at) = (names.client(read), done_at(read));
+        let explanation =
+            Wording::new("Unwritten value", format!("{client} read {found} at {at}, but {why}"));
         Anomaly { operations, ..anomaly_of(read, explanation) }
     }
 }

@@ -36,8 +36,8 @@ use crate::consistency::linearizability;
 use crate::explanation::Wording;
 use crate::support::anomaly::{anomaly_among, conflict_among};
 use crate::support::unique::Unique;
-use crate::support::words::{count, list, sentence};
-use crate::{Evidence, Guarantee, Judge};
+use crate::support::words::{count, list};
+use crate::{Evidence, Guarantee, Judge, Names};
 
 pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -79,7 +79,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     let algorithm = if is_linearizable(evidence) {
         "linearizable key by key"
     } else if let Some((anomaly, conflict)) =
-        unique.as_ref().and_then(|unique| contradiction(unique, unit))
+        unique.as_ref().and_then(|unique| contradiction(evidence.names(), unique, unit))
     {
         judgement.contradict_with(anomaly, conflict);
         "order constraints"
@@ -106,7 +106,7 @@ fn clients(operations: &[Operation]) -> FxHashSet<u32> {
 }
 
 /// Looks for a proof that there is no order.
-fn contradiction(unique: &Unique<'_>, unit: Unit) -> Option<(Anomaly, Conflict)> {
+fn contradiction(names: Names<'_>, unique: &Unique<'_>, unit: Unit) -> Option<(Anomaly, Conflict)> {
     let from_nowhere = unique.accesses.iter().position(|access| {
         access.is_read && access.source == crate::support::unique::Source::Nowhere
     });
@@ -118,7 +118,7 @@ fn contradiction(unique: &Unique<'_>, unit: Unit) -> Option<(Anomaly, Conflict)>
             Pattern { name: "CyclicOrder", accesses }
         }
     };
-    Some(causal::anomaly(unique, &pattern))
+    Some(causal::anomaly(names, unique, &pattern))
 }
 
 /// Whether every key is linearizable. Requires that no process continues after an operation with
@@ -150,7 +150,8 @@ fn contradict(judgement: &mut Judgement, evidence: &Evidence<'_>, stuck: &Stuck)
     let operations = &evidence.history.operations;
     let next: Vec<&Operation> =
         stuck.next.iter().map(|place| &operations[*place as usize]).collect();
-    let told: Vec<String> = next.iter().map(|operation| sentence(operation)).collect();
+    let told: Vec<String> =
+        next.iter().map(|operation| evidence.names().sentence(operation)).collect();
     let explanation = Wording::new(
         "Not sequentially consistent",
         "no single order of the operations explains what every client saw",

@@ -38,7 +38,7 @@ use crate::explanation::Wording;
 use crate::isolation::is_level;
 use crate::support::anomaly::{anomaly_among, conflict_among};
 use crate::support::changes::Kind;
-use crate::support::words::{list, told};
+use crate::support::words::list;
 use crate::{Code, Evidence, Guarantee, Levels, levels_beside, profile, sessions};
 use events::{Clock, Events};
 use search::{Answer, Certain};
@@ -200,7 +200,7 @@ impl Rough<'_, '_> {
             return Judgement { algorithm, observed: None, ..loose };
         }
         // Elements of a set that are removed again involve a second client.
-        let is_set_lost = (code, self.evidence.model) == ("LOST", "set");
+        let is_set_lost = code == Code::Lost && self.evidence.model == "set";
         let is_around_one = is_valid(&loose) && profile(code).is_around_one && !is_set_lost;
         let (clients, size) = (self.clients(), self.exact.operations.len().max(1));
         let asks_all = is_around_one || matches!(answer, Some(Answer::Unknown(_)));
@@ -241,9 +241,9 @@ impl Rough<'_, '_> {
             .and_then(|client| self.exact.operations.iter().find(|one| one.session == client));
         let clause = match own {
             Some(own) => format!(
-                "times follow the clock of process {}, with the operations of other clients \
+                "times follow the clock of {}, with the operations of other clients \
                  extended by {} at both ends to allow for clock error",
-                own.process,
+                self.evidence.names().client(own),
                 duration::format(self.gap_ns())
             ),
             None => format!(
@@ -330,7 +330,8 @@ impl Rough<'_, '_> {
     fn contradict(&self, judgement: &mut Judgement, ids: &[u64]) {
         let recorded = ids.iter().filter_map(|id| self.evidence.history.operation(*id));
         let operations: Vec<&Operation> = recorded.collect();
-        let told: Vec<String> = operations.iter().map(|operation| told(operation)).collect();
+        let told: Vec<String> =
+            operations.iter().map(|operation| self.evidence.names().told(operation)).collect();
         judgement.keys.clear();
         judgement.algorithm = Some("search in the order of clients".to_owned());
         let explanation = Wording::new(

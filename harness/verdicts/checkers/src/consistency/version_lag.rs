@@ -20,8 +20,8 @@ use crate::explanation::Wording;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
 use crate::support::versions::{Version, Versioned, versions};
-use crate::support::words::{count, done_at, list, noun, sentence};
-use crate::{Evidence, Guarantee, Judge, doubted};
+use crate::support::words::{count, done_at, list};
+use crate::{Evidence, Guarantee, Judge, Names, doubted};
 
 pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -67,7 +67,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         }
         let behind = missed.into_iter().filter(|(missed, ..)| *missed >= bound as usize);
         if let Some((_, read, version)) = behind.min_by_key(|(_, read, _)| read.complete.index) {
-            let (anomaly, conflict) = anomaly(key, read, version);
+            let (anomaly, conflict) = anomaly(evidence.names(), key, read, version);
             judgement.keep_first(anomaly, conflict);
         }
     }
@@ -133,18 +133,27 @@ impl Sums {
     }
 }
 
-fn anomaly(key: &Versioned<'_>, read: &Operation, version: Version) -> (Anomaly, Conflict) {
+fn anomaly(
+    names: Names<'_>,
+    key: &Versioned<'_>,
+    read: &Operation,
+    version: Version,
+) -> (Anomaly, Conflict) {
     let newer: Vec<&Operation> = key
         .writes()
         .filter(|(write, other)| *other > version && write.precedes(read))
         .map(|(write, _)| write)
         .collect();
-    let nouns: Vec<String> = newer.iter().map(|write| noun(write)).collect();
+    let nouns: Vec<String> = newer.iter().map(|write| names.noun(write)).collect();
     let mut operations: Vec<u64> = newer.iter().take(20).map(|write| write.id).collect();
     operations.push(read.id);
     let explanation = Wording::new(
         "Stale read",
-        format!("{} after {} had completed", sentence(read), count(newer.len(), "newer write")),
+        format!(
+            "{} after {} had completed",
+            names.sentence(read),
+            count(newer.len(), "newer write")
+        ),
     )
     .with_proof(format!("the read ended at {} and missed {}", done_at(read), list(&nouns)));
     (Anomaly { operations, ..anomaly_of(read, explanation) }, Conflict::between(read, newer[0]))

@@ -23,8 +23,8 @@ use crate::phrase::request;
 use crate::support::anomaly::anomaly_of;
 use crate::support::effects::{Effect, by_operation};
 use crate::support::tally::KeepFirst;
-use crate::support::words::{list, noun, times};
-use crate::{Evidence, Guarantee, Judge};
+use crate::support::words::{list, times};
+use crate::{Evidence, Guarantee, Judge, Names};
 
 pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -69,7 +69,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
                 [first, second, ..] if allowed > 0 => Conflict::between(second, first),
                 _ => Conflict::between(effects[0], operation),
             };
-            judgement.keep_first(anomaly(operation, effects), conflict);
+            judgement.keep_first(anomaly(evidence.names(), operation, effects), conflict);
         }
     }
     judgement.observed = Some(format!("{extra} duplicate effects in {lasting}"));
@@ -88,7 +88,7 @@ fn most_of_one_kind<'e>(evidence: &Evidence<'_>, effects: &[&'e Effect]) -> Vec<
     effects.iter().map(alike).max_by_key(Vec::len).unwrap_or_default()
 }
 
-fn anomaly(operation: &Operation, effects: &[&Effect]) -> Anomaly {
+fn anomaly(names: Names<'_>, operation: &Operation, effects: &[&Effect]) -> Anomaly {
     let when =
         |effect: &&Effect| format!("at {} (position {})", seconds(effect.ns), effect.position);
     let applied: Vec<String> = effects.iter().map(when).collect();
@@ -106,7 +106,7 @@ fn anomaly(operation: &Operation, effects: &[&Effect]) -> Anomaly {
         }
     };
     let explanation =
-        headline.with_proof(format!("{} took effect {}", noun(operation), list(&applied)));
+        headline.with_proof(format!("{} took effect {}", names.noun(operation), list(&applied)));
     let at_ns = effects.iter().map(|effect| effect.ns).max();
     Anomaly { at_ns, ..anomaly_of(operation, explanation) }
 }

@@ -56,7 +56,7 @@ use crate::support::final_reads::final_reads;
 use crate::support::register::left;
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{brief_list, count, done_at, keyed, short};
+use crate::support::words::{brief_list, count, done_at, short};
 use crate::{Evidence, Guarantee, Judge, LOST_WRITES, UNVERIFIED_WRITES};
 
 pub(crate) const GUARANTEE: Guarantee = Guarantee {
@@ -187,8 +187,8 @@ fn doubt_unwritten(judgement: &mut Judgement, evidence: &Evidence<'_>) {
         if let Some(read) =
             reads.iter().find(|read| replaced(operations, read, evidence.initial).is_none())
         {
-            judgement
-                .doubt(format!("the final {} returned a value that no client wrote", keyed(read)));
+            let read = evidence.names().keyed(read);
+            judgement.doubt(format!("the final {read} returned a value that no client wrote"));
         }
     }
 }

@@ -33,8 +33,8 @@ use crate::support::final_reads::final_reads;
 use crate::support::register::{found, left};
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{count, done_at, noun, reading, short, told};
-use crate::{Evidence, Guarantee, Judge};
+use crate::support::words::{count, done_at, reading, short};
+use crate::{Evidence, Guarantee, Judge, Names};
 
 pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -64,7 +64,7 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         judgement.examine("updates", updates as u64);
         judgement.examine("keys", 1);
         if let Some((anomaly, conflict)) =
-            same_base(operations, evidence.initial, &mut judgement.census)
+            same_base(evidence.names(), operations, evidence.initial, &mut judgement.census)
         {
             judgement.keep_first(anomaly, conflict);
         }
@@ -100,6 +100,7 @@ fn delta(operation: &Operation) -> Option<i64> {
 
 /// Two ok updates of one key that started from one version.
 fn same_base(
+    names: Names<'_>,
     operations: &[&Operation],
     initial: &Value,
     census: &mut Census,
@@ -131,12 +132,12 @@ fn same_base(
                 "Lost update",
                 format!(
                     "{} and {} both started from {}, so one overwrote the other",
-                    noun(other),
-                    noun(update),
+                    names.noun(other),
+                    names.noun(update),
                     binding(&update.key, &short(&base))
                 ),
             )
-            .with_proof(format!("{}, and {}", told(other), told(update)));
+            .with_proof(format!("{}, and {}", names.told(other), names.told(update)));
             let anomaly = Anomaly {
                 operations: vec![other.id, update.id],
                 key: named_key(&update.key),

@@ -356,7 +356,8 @@ fn judge_period(
         if let Some(asked) = check.unanswered(&operations, is_definite)
             && (!check.has_phases || is_stuck_reader || is_stuck(check.in_period(&operations), all))
         {
-            contradict(judgement, check, &asked, &format!(" from process {}", asked[0].process));
+            let client = evidence.names().client(asked[0]);
+            contradict(judgement, check, &asked, &format!(" from {client}"));
         }
     }
 }

@@ -78,7 +78,7 @@ pub fn postpone(
     if !anomaly.operations.contains(&proof.id) {
         anomaly.operations.push(proof.id);
         if let Some(counterexample) = &mut anomaly.counterexample {
-            let text = words::whole(proof, Some(Moments::of([proof]))).into();
+            let text = words::whole(history.names, proof, Some(Moments::of([proof]))).into();
             counterexample.operations.push(Shown { id: proof.id, text });
         }
     }

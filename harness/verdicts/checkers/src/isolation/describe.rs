@@ -178,11 +178,10 @@ pub fn anomaly(history: &Transactions<'_>, finding: &Finding) -> Anomaly {
     let operation = |place: &u32| &history.operations[*place as usize];
     let moments = Moments::of(finding.operations.iter().map(operation));
     let moments = history.real_time.then_some(moments);
-    let shown = finding
-        .operations
-        .iter()
-        .map(operation)
-        .map(|operation| Shown { id: operation.id, text: words::whole(operation, moments).into() });
+    let shown = finding.operations.iter().map(operation).map(|operation| Shown {
+        id: operation.id,
+        text: words::whole(history.names, operation, moments).into(),
+    });
     let link = |step: &Step| Link {
         from: history.operation(step.from).id,
         to: history.operation(step.to).id,

@@ -152,12 +152,20 @@ fn judge_levels(evidence: &Evidence<'_>, levels: &[Level], ignored: &[&str]) -> 
     };
     let own_writes_count = !ignored.contains(&"internal");
     let violates = |operations: &[Operation], level: Level| {
-        let mut observed = observe(operations, style, evidence.initial, own_writes_count).ok()?;
+        let mut observed =
+            observe(operations, style, evidence.initial, own_writes_count, evidence.names())
+                .ok()?;
         observed.findings.retain(|finding| !ignored.contains(&finding.kind.as_str()));
         let holds = Answer::of(&observed, &[level], ignored).verdicts.remove(&level)?.ok()?;
         Some(!holds)
     };
-    match observe(&evidence.history.operations, style, evidence.initial, own_writes_count) {
+    match observe(
+        &evidence.history.operations,
+        style,
+        evidence.initial,
+        own_writes_count,
+        evidence.names(),
+    ) {
         Err(reason) => refused(&reason),
         Ok(mut observed) => {
             observed.transactions.real_time = evidence.real_time;

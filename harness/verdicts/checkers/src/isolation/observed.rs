@@ -24,6 +24,7 @@ use super::finding::{Breaks, Finding};
 use super::graph::NONE;
 use super::rows::Rows;
 use super::transactions::{Access, Style, Transactions, Version, sessions};
+use crate::Names;
 
 /// A history of transactions in numbers, and its violations that need no cycle.
 pub struct Observed<'a> {
@@ -42,6 +43,7 @@ pub fn observe<'a>(
     style: Style,
     initial: &'a Value,
     own_writes_count: bool,
+    names: Names<'a>,
 ) -> Result<Observed<'a>, String> {
     // Reads or writes can each be as many as all micro-operations. Reserving the space avoids
     // copies, during which a vector needs twice its memory.
@@ -49,6 +51,7 @@ pub fn observe<'a>(
     let mut observer = Observer {
         style,
         operations,
+        names,
         initial,
         own_writes_count,
         starts_keys: false,
@@ -75,6 +78,7 @@ pub fn observe<'a>(
 struct Observer<'a> {
     style: Style,
     operations: &'a [Operation],
+    names: Names<'a>,
     initial: &'a Value,
     /// Whether a transaction must read its own last write.
     own_writes_count: bool,
@@ -288,6 +292,7 @@ impl<'a> Observer<'a> {
             transactions: Transactions {
                 style: self.style,
                 operations: self.operations,
+                names: self.names,
                 keys: self.keys,
                 versions: self.versions,
                 reads: Rows::new(count, reads.collect()),
@@ -337,7 +342,12 @@ impl<'a> Observer<'a> {
             breaks,
             operations: operations.to_vec(),
             key: Some(super::words::key(self.keys[key as usize])),
-            words: super::words::observed(&self.operations[reader as usize], kind, &words),
+            words: super::words::observed(
+                self.names,
+                &self.operations[reader as usize],
+                kind,
+                &words,
+            ),
             steps: Vec::new(),
         };
         self.findings.push(finding);

@@ -79,6 +79,7 @@ impl<'a> Part<'a> {
         let history = Transactions {
             style: whole.style,
             operations: whole.operations,
+            names: whole.names,
             members,
             spans,
             keys: keys.iter().map(|key| whole.keys[*key as usize]).collect(),

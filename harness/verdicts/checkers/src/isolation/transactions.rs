@@ -12,6 +12,7 @@ use wrack_history::{Operation, Value};
 use super::graph::NONE;
 use super::nearly::ByTime;
 use super::rows::Rows;
+use crate::Names;
 
 /// The operations that transactions use on a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,6 +74,7 @@ pub struct Access {
 pub struct Transactions<'a> {
     pub style: Style,
     pub operations: &'a [Operation],
+    pub names: Names<'a>,
     /// The index of each transaction in `operations`.
     pub members: Vec<u32>,
     /// In a part of a history, the times of each transaction instead of those of its operation.

@@ -5,6 +5,7 @@ use wrack_history::{Operation, Outcome, Value};
 use super::finding::Step;
 use super::graph::{Kind, NONE};
 use super::transactions::{Overwriter, Style, Transactions};
+use crate::Names;
 use crate::explanation::Wording;
 pub use crate::phrase::key_name as key;
 use crate::phrase::{self, binding, ending};
@@ -24,14 +25,14 @@ pub fn name(operation: &Operation) -> String {
 }
 
 /// Describes an anomaly that one transaction shows: `G1a: T3 of process 1 read x = 5, which …`.
-pub fn observed(operation: &Operation, kind: &str, words: &str) -> Wording {
-    let statement = format!("process {}'s {} {words}", operation.process, name(operation));
+pub fn observed(names: Names<'_>, operation: &Operation, kind: &str, words: &str) -> Wording {
+    let statement = format!("{}'s {} {words}", names.client(operation), name(operation));
     Wording::new(super::anomalies::title(kind), statement)
 }
 
 /// A transaction with its micro-operations, and its times if they are known: `T3, process 1: read x
 /// = nil, append 2 to y`.
-pub fn whole(operation: &Operation, moments: Option<Moments>) -> String {
+pub fn whole(names: Names<'_>, operation: &Operation, moments: Option<Moments>) -> String {
     let mut done = phrase::steps(operation, ELEMENTS_MAX);
     if done.is_empty() {
         return name(operation);
@@ -50,7 +51,7 @@ pub fn whole(operation: &Operation, moments: Option<Moments>) -> String {
             format!(", invoked at {}, {end}", moments.at(operation.invoke.ns))
         }
     };
-    format!("{}, process {}{when}: {}{more}", name(operation), operation.process, done.join(", "))
+    format!("{}, {}{when}: {}{more}", name(operation), names.client(operation), done.join(", "))
 }
 
 /// Largest number of micro-operations in a description.
@@ -134,7 +135,7 @@ pub fn reason(history: &Transactions<'_>, step: &Step) -> String {
             None => format!("{other} overwrote a version that {one} had read"),
         },
         Kind::WriteWrite | Kind::Forced => forced(history, step, &one, &other),
-        Kind::Session => format!("process {} ran {one} before {other}", to.process),
+        Kind::Session => format!("{} ran {one} before {other}", history.names.client(to)),
         Kind::RealTime => {
             let moments = Moments::of([from, to]);
             format!(

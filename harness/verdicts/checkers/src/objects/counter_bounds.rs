@@ -24,8 +24,7 @@ use crate::explanation::{Wording, wrong_counter};
 use crate::support::anomaly::anomaly_of;
 use crate::support::final_reads::settled_reads;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
-use crate::support::words::{noun, told};
-use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge};
+use crate::{ANOMALIES_MAX, Evidence, Guarantee, Judge, Names};
 
 pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -56,6 +55,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     let initial = i128::from(evidence.initial.as_integer().unwrap_or(0));
     let (mut tally, mut sizes) =
         (Tally::default(), Sizes::new("distance from what is possible", "adds"));
+    let names = evidence.names();
     let mut wrong = 0;
     for (&key, operations) in evidence.by_key() {
         let settled = settled.get(key).map(Vec::as_slice).unwrap_or_default();
@@ -68,7 +68,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             judgement.examine("reads", 1);
             let found = if read.result.is_nil() { Some(0) } else { read.result.as_integer() };
             let Some(found) = found.map(i128::from) else {
-                judgement.doubt(format!("{} did not return an integer", noun(read)));
+                judgement.doubt(format!("{} did not return an integer", names.noun(read)));
                 continue;
             };
             let distance = (least - found).max(found - most).max(0);
@@ -88,7 +88,7 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                     None
                 };
                 judgement.keep_first(
-                    anomaly(Bounds { read, least, most }, found),
+                    anomaly(names, Bounds { read, least, most }, found),
                     Conflict::new(read, missed),
                 );
             }
@@ -103,12 +103,12 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     judgement
 }
 
-fn anomaly(Bounds { read, least, most }: Bounds<'_>, found: i128) -> Anomaly {
+fn anomaly(names: Names<'_>, Bounds { read, least, most }: Bounds<'_>, found: i128) -> Anomaly {
     let range = match least == most {
         true => least.to_string(),
         false => format!("{least} to {most}"),
     };
-    let statement = format!("{}, expected {range}", told(read));
+    let statement = format!("{}, expected {range}", names.told(read));
     anomaly_of(read, Wording::new(wrong_counter(found, most), statement))
 }
 

@@ -52,7 +52,7 @@ use crate::support::anomaly::{anomaly_among, conflict_among, last_completion, na
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::Tally;
 use crate::support::words::{done_at, short};
-use crate::{Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge, Names};
 use polls::{Entry, Followed, Handed, entries};
 use terms::Terms;
 
@@ -88,13 +88,14 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
     judgement.examine("appends", log.appends.len() as u64);
     judgement.examine("entries handed out", log.handed.len() as u64);
     let terms = Terms::of(settings, &log.handed);
-    let followed = polls::follow(&evidence.history.operations, &terms, |key, offset| {
+    let names = evidence.names();
+    let followed = polls::follow(names, &evidence.history.operations, &terms, |key, offset| {
         log.at.get(&(key, offset)).map(|entry| entry.value)
     });
-    let mut findings = log.conflicts();
+    let mut findings = log.conflicts(names);
     findings.retain(|finding| !terms.at_least_once || finding.kind != "duplicated");
-    findings.extend(log.phantoms());
-    let lost = log.lost(&followed, &terms);
+    findings.extend(log.phantoms(names));
+    let lost = log.lost(names, &followed, &terms);
     let unseen = log.missing().count() - lost.len();
     judgement.examine("entries unseen", unseen as u64);
     findings.extend(lost);
@@ -267,7 +268,7 @@ impl<'a> Log<'a> {
     }
 
     /// Conflicts and duplicates; each is reported once.
-    fn conflicts(&self) -> Vec<Finding<'a>> {
+    fn conflicts(&self, names: Names<'_>) -> Vec<Finding<'a>> {
         let mut seen = FxHashSet::default();
         let new = self.others.iter().filter(|(kind, entry, ..)| {
             let value = (*kind == "duplicated").then_some(entry.value);
@@ -276,15 +277,15 @@ impl<'a> Log<'a> {
         });
         new.map(|(kind, entry, known, told)| {
             let (value, other) = (short(told.value), short(known.value));
-            let (by, at) = (told.by.process, done_at(told.by));
-            let (first, before) = (known.by.process, done_at(known.by));
+            let (by, at) = (names.client(told.by), done_at(told.by));
+            let (first, before) = (names.client(known.by), done_at(known.by));
             let name = name(entry.key);
             let explanation = match *kind {
                 "conflict" => Wording::new(
                     "Conflicting entries",
                     format!(
-                        "offset {} of {name} held {other} for process {first} at {before}, but \
-                         {value} for process {by} at {at}",
+                        "offset {} of {name} held {other} for {first} at {before}, but \
+                         {value} for {by} at {at}",
                         entry.offset
                     ),
                 ),
@@ -296,8 +297,7 @@ impl<'a> Log<'a> {
                     ),
                 )
                 .with_proof(format!(
-                    "process {first} saw the first at {before}, and process {by} the second \
-                         at {at}"
+                    "{first} saw the first at {before}, and {by} the second at {at}"
                 )),
             };
             Finding { kind, key: entry.key, operations: vec![known.by, told.by], explanation }
@@ -306,7 +306,7 @@ impl<'a> Log<'a> {
     }
 
     /// Entries that a read returned before any append of them was invoked; each is reported once.
-    fn phantoms(&self) -> Vec<Finding<'a>> {
+    fn phantoms(&self, names: Names<'_>) -> Vec<Finding<'a>> {
         let mut seen = FxHashSet::default();
         let phantoms = self.handed.iter().filter(|handed| {
             let Entry { key, value, .. } = handed.entry;
@@ -323,8 +323,8 @@ impl<'a> Log<'a> {
                     true => "but its append had failed",
                     false => "but no client appended it",
                 };
-                let (process, at, value) =
-                    (handed.read.process, done_at(handed.read), short(value));
+                let (client, at, value) =
+                    (names.client(handed.read), done_at(handed.read), short(value));
                 let name = name(key);
                 Finding {
                     kind: "phantom",
@@ -333,8 +333,7 @@ impl<'a> Log<'a> {
                     explanation: Wording::new(
                         "Phantom entry",
                         format!(
-                            "process {process} received {value} at offset {offset} of {name} at \
-                             {at}, {why}"
+                            "{client} received {value} at offset {offset} of {name} at {at}, {why}"
                         ),
                     ),
                 }
@@ -349,7 +348,12 @@ impl<'a> Log<'a> {
     }
 
     /// Acknowledged entries that no read returns, although a read covered their offset.
-    fn lost(&self, followed: &Followed<'a>, terms: &Terms<'a>) -> Vec<Finding<'a>> {
+    fn lost(
+        &self,
+        names: Names<'_>,
+        followed: &Followed<'a>,
+        terms: &Terms<'a>,
+    ) -> Vec<Finding<'a>> {
         let mut whole = FxHashMap::<&str, &Operation>::default();
         for &read in &self.whole {
             whole.insert(read.key.as_str(), read);
@@ -379,8 +383,8 @@ impl<'a> Log<'a> {
                         ),
                     )
                     .with_proof(format!(
-                        "process {} read {what} at {}",
-                        read.process,
+                        "{} read {what} at {}",
+                        names.client(read),
                         done_at(read)
                     )),
                 })

@@ -34,7 +34,7 @@ use crate::support::deletes::undone;
 use crate::support::shapes::doubt_misfits;
 use crate::support::tally::{KeepFirst, Sizes, Tally, some_ids};
 use crate::support::words::{done_at, of, short, within};
-use crate::{Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge, Names};
 
 pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -83,12 +83,15 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
         for (read, value, why) in &set.impossible {
             tally.look(read, true);
             let add = adds.get(value).copied();
-            judgement.keep_first(impossible(read, value, why), Conflict::new(*read, add));
+            judgement.keep_first(
+                impossible(evidence.names(), read, value, why),
+                Conflict::new(*read, add),
+            );
         }
         for read in set.reads.iter().take(if immediate { usize::MAX } else { 1 }) {
             if let Some(delete) = undone(operations, read).first() {
                 let why = format!("although its delete was acknowledged at {}", done_at(delete));
-                let anomaly = impossible(read, &delete.argument, &why);
+                let anomaly = impossible(evidence.names(), read, &delete.argument, &why);
                 judgement.keep_first(
                     Anomaly { operations: some_ids([*delete, *read]), ..anomaly },
                     Conflict::between(*read, *delete),
@@ -113,7 +116,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
             };
             tally.look(element.add, stale);
             if stale {
-                judgement.keep_first(element.anomaly(&status), element.conflict());
+                judgement
+                    .keep_first(element.anomaly(evidence.names(), &status), element.conflict());
             }
         }
     }
@@ -208,7 +212,7 @@ impl Element<'_> {
         Conflict::between(read, seen.unwrap_or(self.add))
     }
 
-    fn anomaly(&self, status: &ElementStatus) -> Anomaly {
+    fn anomaly(&self, names: Names<'_>, status: &ElementStatus) -> Anomaly {
         let Self { add, last_found, last_missed, .. } = self;
         let read = last_missed.expect("a read omitted it");
         let element = short(&add.argument);
@@ -216,12 +220,12 @@ impl Element<'_> {
         let (since, at) = (duration::seconds(known.ns), duration::seconds(read.invoke.ns));
         let later = match (status, last_found) {
             (ElementStatus::Lost { .. }, Some(found)) => {
-                format!("was last returned to process {} at {}", found.process, done_at(found))
+                format!("was last returned to {} at {}", names.client(found), done_at(found))
             }
             (ElementStatus::Lost { .. }, None) => "was never returned".to_owned(),
             _ => "was returned only by later reads".to_owned(),
         };
-        let (process, key) = (read.process, of(add));
+        let (client, key) = (names.client(read), of(add));
         let kind = if matches!(status, ElementStatus::Lost { .. }) {
             "Lost element"
         } else {
@@ -230,7 +234,7 @@ impl Element<'_> {
         let explanation = Wording::new(
             kind,
             format!(
-                "{element} had been added by {since}, but was missing from process {process}'s \
+                "{element} had been added by {since}, but was missing from {client}'s \
                  read{key} at {at}"
             ),
         )
@@ -240,13 +244,13 @@ impl Element<'_> {
     }
 }
 
-fn impossible(read: &Operation, value: &Value, why: &str) -> Anomaly {
-    let (process, key, at) = (read.process, within(read), done_at(read));
+fn impossible(names: Names<'_>, read: &Operation, value: &Value, why: &str) -> Anomaly {
+    let (client, key, at) = (names.client(read), within(read), done_at(read));
     anomaly_of(
         read,
         Wording::new(
             "Unexpected element",
-            format!("process {process} read {}{key} at {at}, {why}", short(value)),
+            format!("{client} read {}{key} at {at}, {why}", short(value)),
         ),
     )
 }

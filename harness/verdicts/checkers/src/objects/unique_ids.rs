@@ -17,7 +17,7 @@ use crate::explanation::Wording;
 use crate::support::anomaly::named_key;
 use crate::support::tally::{KeepFirst, Tally, some_ids};
 use crate::support::words::{done_at, list, of, short, times};
-use crate::{Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge, Names};
 
 pub(crate) const GUARANTEE: Guarantee = Guarantee {
     info: &GuaranteeInfo {
@@ -55,19 +55,21 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
     doubled.sort_unstable_by_key(|operations| operations[0].invoke.index);
     for operations in &doubled {
         operations[1..].iter().for_each(|again| judgement.census.note_operation(again.id));
-        judgement
-            .keep_first(anomaly(operations), Conflict::of_rivals(operations[0], operations[1]));
+        judgement.keep_first(
+            anomaly(evidence.names(), operations),
+            Conflict::of_rivals(operations[0], operations[1]),
+        );
     }
     judgement.observed = Some(format!("{} returned more than once", doubled.len()));
     tally.tell(&mut judgement);
     judgement
 }
 
-fn anomaly(operations: &[&Operation]) -> Anomaly {
+fn anomaly(names: Names<'_>, operations: &[&Operation]) -> Anomaly {
     let first = operations[0];
     let told: Vec<String> = operations
         .iter()
-        .map(|one| format!("to process {} at {}", one.process, done_at(one)))
+        .map(|one| format!("to {} at {}", names.client(one), done_at(one)))
         .collect();
 
     let explanation = Wording::new(

@@ -39,7 +39,7 @@ use crate::support::final_reads::{changes_over, settled_reads};
 use crate::support::register::is_ok_read;
 use crate::support::tally::{KeepFirst, Sizes, Tally};
 use crate::support::words::{done_at, of};
-use crate::{Evidence, Guarantee, Judge};
+use crate::{Evidence, Guarantee, Judge, Names};
 
 /// In a recorded history, replicas are stuck if they return the same different states for this long without a fault.
 const STUCK_NS: u64 = 30 * duration::SECOND;
@@ -102,8 +102,10 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         reads.iter().for_each(|read| tally.look(read, violation.is_some()));
         if let Some(pair) = violation {
             diverged += 1;
-            judgement
-                .keep_first(anomaly(pair, is_stuck(pair)), conflict(evidence, operations, pair));
+            judgement.keep_first(
+                anomaly(evidence.names(), pair, is_stuck(pair)),
+                conflict(evidence, operations, pair),
+            );
         } else {
             let key = of(first);
             judgement.doubt(format!(
@@ -244,7 +246,7 @@ fn missed<'a>(
     })
 }
 
-fn anomaly([one, other]: [&Operation; 2], is_stuck: bool) -> Anomaly {
+fn anomaly(names: Names<'_>, [one, other]: [&Operation; 2], is_stuck: bool) -> Anomaly {
     let mut operations = vec![one.id, other.id];
     operations.sort_unstable();
     let [value, other_value] = contrast(&one.result, &other.result);
@@ -252,11 +254,10 @@ fn anomaly([one, other]: [&Operation; 2], is_stuck: bool) -> Anomaly {
     let explanation = Wording::new(
         "Replicas diverged",
         format!(
-            "after all writes had finished, process {} read {}, but process {} read \
-                 {other_value}",
-            one.process,
+            "after all writes had finished, {} read {}, but {} read {other_value}",
+            names.client(one),
             binding(&one.key, &value),
-            other.process
+            names.client(other)
         ),
     )
     .with_proof(format!("the reads ended at {} and {}{lasting}", done_at(one), done_at(other)));

@@ -39,7 +39,7 @@ use crate::support::anomaly::anomaly_of;
 use crate::support::contrast::contrast;
 use crate::support::final_reads::final_reads;
 use crate::support::tally::{KeepFirst, Sizes};
-use crate::support::words::{done_at, keyed, list};
+use crate::support::words::{done_at, list};
 use crate::{Evidence, Guarantee, Judge, doubted};
 
 pub(crate) const GUARANTEE: Guarantee = Guarantee {
@@ -122,7 +122,7 @@ fn judge_acknowledged(evidence: &Evidence<'_>, deliveries: &Deliveries, judgemen
         }
     }
     if let Some(first) = missing.first() {
-        let nouns: Vec<String> = missing.iter().map(|one| keyed(one)).collect();
+        let nouns: Vec<String> = missing.iter().map(|one| evidence.names().keyed(one)).collect();
         let explanation = Wording::new(
             "Lost write",
             format!(

@@ -13,12 +13,12 @@ use crate::phrase::{call, is_read, place};
 use crate::profile;
 use crate::support::anomaly::{conflict_among, named_key};
 use crate::support::tally::KeepFirst;
-use crate::support::words::{brief_list, list, noun, sentence, short, told};
+use crate::support::words::{brief_list, list, short};
 
 impl Open<'_, '_> {
     /// Adds the anomaly of a cycle among the obligations of these guarantees.
     pub(super) fn contradict(&self, judgement: &mut Judgement, cycle: &Cycle, rules: &[Rule]) {
-        let timeline = self.timeline;
+        let (timeline, names) = (self.timeline, self.evidence.names());
         let culprits = self.culprits(cycle);
         let mut obligations = cycle.obligations.clone();
         obligations.order_by(|obligation| timeline.operation(obligation.access).complete);
@@ -36,17 +36,18 @@ impl Open<'_, '_> {
             (Some(Obligation { access, origin, read }), [rule]) => {
                 let operation = timeline.operation(access);
                 let followed = read.and_then(|read| timeline.followed(read));
-                let why = (rule.known)(Knowledge { origin: timeline.operation(origin), followed });
+                let why =
+                    (rule.known)(Knowledge { names, origin: timeline.operation(origin), followed });
                 if operation.is_ok() {
                     dated_by = vec![operation];
                 }
-                Wording::new(kind(rule.code), format!("{}{why}", sentence(operation)))
+                Wording::new(kind(rule.code), format!("{}{why}", names.sentence(operation)))
             }
             _ => self.undecided(&obligations, &culprits[0].key, rules),
         };
         let mut operations = Vec::from_iter(culprits.iter().map(|operation| operation.id));
         operations.sort_unstable();
-        let told = Vec::from_iter(culprits.iter().map(|operation| told(operation)));
+        let told = Vec::from_iter(culprits.iter().map(|operation| names.told(operation)));
         let explanation = headline
             .with_proof(format!("no order of versions explains these operations: {}", list(&told)));
         let anomaly = Anomaly {
@@ -89,22 +90,26 @@ impl Open<'_, '_> {
                 format!("no order of the writes{key} explains their results"),
             );
         }
+        let names = self.evidence.names();
         let clause = |obligation: &Obligation| {
             let origin = self.timeline.operation(obligation.origin);
             let after = match obligation.read {
-                Some(_) => format!("seeing a write that followed the {}", noun(origin)),
+                Some(_) => format!("seeing a write that followed the {}", names.noun(origin)),
                 None if is_read(origin) => format!("reading {}", short(&origin.result)),
                 None => format!("its own {}", call(origin)),
             };
-            format!("{} after {after}", sentence(self.timeline.operation(obligation.access)))
+            format!("{} after {after}", names.sentence(self.timeline.operation(obligation.access)))
         };
         let clauses = brief_list(&Vec::from_iter(obligations.iter().map(clause)));
         let all = if obligations.len() == 2 { "both" } else { "that" };
         let [rule] = rules else {
-            let names = list(&Vec::from_iter(rules.iter().map(|rule| profile(rule.code).name)));
+            let guarantees =
+                list(&Vec::from_iter(rules.iter().map(|rule| profile(rule.code).name)));
             return Wording::new(
                 "Impossible order",
-                format!("{clauses}, and no order of the writes{key} satisfies {names} together"),
+                format!(
+                    "{clauses}, and no order of the writes{key} satisfies {guarantees} together"
+                ),
             );
         };
         Wording::new(

@@ -10,12 +10,13 @@ use wrack_history::sort::OrderBy;
 use wrack_history::{Anomaly, Conflict, Judgement, Operation};
 
 use super::{Knows, OwedBy, Rule, unplaced};
+use crate::Names;
 use crate::consistency::staleness::told;
 use crate::explanation::Wording;
 use crate::support::anomaly::anomaly_of;
 use crate::support::changes::{Object, Read, Rules, Session, Unplaced};
 use crate::support::tally::{KeepFirst, Tally, some_ids};
-use crate::support::words::{done_at, keyed, sentence, short};
+use crate::support::words::{done_at, short};
 
 /// A change that a session has learned.
 #[derive(Clone, Copy)]
@@ -47,6 +48,7 @@ impl<'a> Record<'a> {
 
 /// The objects of a history, and its sessions.
 pub(super) struct Merged<'o, 'a> {
+    names: Names<'a>,
     objects: Vec<(&'o Object<'a>, Box<dyn Rules + 'o>)>,
     sessions: FxHashMap<u32, Record<'a>>,
     unplaced: Vec<(&'a Operation, Unplaced)>,
@@ -55,11 +57,11 @@ pub(super) struct Merged<'o, 'a> {
 }
 
 impl<'o, 'a> Merged<'o, 'a> {
-    pub fn of(keys: &'o [Vec<Object<'a>>]) -> Self {
+    pub fn of(names: Names<'a>, keys: &'o [Vec<Object<'a>>]) -> Self {
         let objects = keys.iter().flatten().map(|object| (object, object.rules())).collect();
         let counts = [keys.len(), keys.iter().map(|parts| parts[0].reads.len()).sum()];
         let mut merged =
-            Self { objects, sessions: FxHashMap::default(), unplaced: Vec::new(), counts };
+            Self { names, objects, sessions: FxHashMap::default(), unplaced: Vec::new(), counts };
         (0..merged.objects.len()).for_each(|object| merged.record(object));
         for Record { reads, made, proven } in merged.sessions.values_mut() {
             reads.order_by(|(_, read)| read.operation.invoke);
@@ -102,7 +104,7 @@ impl<'o, 'a> Merged<'o, 'a> {
         }
         let mut found =
             Findings { judgement, tally: Tally::default(), broken: FxHashMap::default(), count: 0 };
-        self.unplaced.iter().for_each(|(read, why)| found.unplaced(read, why));
+        self.unplaced.iter().for_each(|(read, why)| found.unplaced(self.names, read, why));
         let mut sessions: Vec<_> = self.sessions.iter().collect();
         sessions.order_by(|(session, _)| **session);
         for (_, record) in sessions {
@@ -127,10 +129,10 @@ struct Findings<'j, 'a> {
 }
 
 impl<'a> Findings<'_, 'a> {
-    fn unplaced(&mut self, read: &'a Operation, why: &Unplaced) {
+    fn unplaced(&mut self, names: Names<'_>, read: &'a Operation, why: &Unplaced) {
         match why {
-            Unplaced::Impossible(why) => self.contradict(read, None, || unplaced(read, why)),
-            Unplaced::Undecided(why) => self.judgement.doubt(told(read, why)),
+            Unplaced::Impossible(why) => self.contradict(read, None, || unplaced(names, read, why)),
+            Unplaced::Undecided(why) => self.judgement.doubt(told(names, read, why)),
         }
     }
 
@@ -207,7 +209,7 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
                 }
                 Ok(None) => self.follow_on(*object, read, found),
                 Err(Unplaced::Impossible(_)) => (),
-                Err(why) => found.unplaced(read.operation, &why),
+                Err(why) => found.unplaced(self.all.names, read.operation, &why),
             }
         }
     }
@@ -277,6 +279,7 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
     /// For MR, compares a read with the earlier ones.
     fn follow_on(&mut self, object: usize, read: &Read<'a>, found: &mut Findings<'_, 'a>) {
         let is_monotonic = (self.rule.knows, self.rule.owed_by) == (Knows::Reads, OwedBy::Reads);
+        let names = self.all.names;
         let (account, operation) = (self.account(object), read.operation);
         if !is_monotonic || account.last_read.is_some_and(|last| !last.precedes(operation)) {
             return;
@@ -286,7 +289,7 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
                 let (what, at) = (short(&last.result), done_at(last));
                 let explanation = Wording::new(
                     "Read went backwards",
-                    format!("{} after it had already read {what}", sentence(operation)),
+                    format!("{} after it had already read {what}", names.sentence(operation)),
                 )
                 .with_proof(format!(
                     "the earlier read was at {at}, and no later changes lead from that \
@@ -312,7 +315,7 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
             None => format!("its session {learned}"),
             Some((proof, later)) => format!(
                 "its session read the effect of {} at {}, whose session {learned}",
-                keyed(later),
+                self.all.names.keyed(later),
                 done_at(proof),
             ),
         };
@@ -325,7 +328,7 @@ impl<'m, 'o, 'a> Walk<'m, 'o, 'a> {
                 read,
                 Wording::new(
                     super::kind(self.rule.code),
-                    format!("{}, which {}", sentence(read), change.lack(object.kind)),
+                    format!("{}, which {}", self.all.names.sentence(read), object.lack(change)),
                 )
                 .with_proof(format!("the read was at {}, but {why}", done_at(read))),
             )

@@ -49,14 +49,14 @@ pub(crate) const RULE: Rule = Rule {
     known,
 };
 
-fn known(Knowledge { origin, followed }: Knowledge<'_>) -> String {
+fn known(Knowledge { names, origin, followed }: Knowledge<'_>) -> String {
     let what = request(origin);
     match followed {
         None => format!(", but that write was ordered before its own earlier {what}"),
         Some((read, write)) => format!(
-            " although it had seen {}, which process {} {} after {what}",
+            " although it had seen {}, which {} {} after {what}",
             reading(read),
-            write.process,
+            names.client(write),
             sessions::made_by(write),
         ),
     }

@@ -51,14 +51,14 @@ pub(crate) const RULE: Rule = Rule {
     known,
 };
 
-fn known(Knowledge { origin, followed }: Knowledge<'_>) -> String {
+fn known(Knowledge { names, origin, followed }: Knowledge<'_>) -> String {
     let what = reading(origin);
     match followed {
         None => format!(", but that write was ordered before {what}, which it had already read"),
         Some((read, write)) => format!(
-            " although it had seen {}, which process {} {} after reading {what}",
+            " although it had seen {}, which {} {} after reading {what}",
             reading(read),
-            write.process,
+            names.client(write),
             sessions::made_by(write),
         ),
     }

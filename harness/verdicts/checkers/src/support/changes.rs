@@ -28,9 +28,8 @@ mod tests;
 use smallvec::SmallVec;
 use wrack_history::{Operation, Value};
 
-use crate::Evidence;
 use crate::support::register::{is_ok_read, left};
-use crate::support::words::noun;
+use crate::{Evidence, Names};
 pub(crate) use applied::Applied;
 pub(crate) use objects::Objects;
 pub(crate) use sight::{Seen, Sight};
@@ -124,15 +123,6 @@ impl Change<'_> {
     fn effect_by(&self) -> u64 {
         if self.is_acknowledged() { self.operation.complete.index } else { u64::MAX }
     }
-
-    /// What is wrong with a read that does not have this change: `lacks add 7 by process 1`.
-    pub fn lack(&self, kind: Kind) -> String {
-        match (kind, self.operation.function.as_str()) {
-            (Kind::Counter, _) => format!("lacks {} or an earlier change", noun(self.operation)),
-            (_, "remove" | "delete") => format!("does not reflect {}", noun(self.operation)),
-            _ => format!("lacks {}", noun(self.operation)),
-        }
-    }
 }
 
 /// An ok read, and what it returned of one object.
@@ -223,10 +213,21 @@ pub(crate) struct Object<'a> {
     /// In order of completion.
     pub reads: Vec<Read<'a>>,
     pub sight: Sight<'a>,
+    pub names: Names<'a>,
     initial: Found<'a>,
 }
 
 impl Object<'_> {
+    /// What is wrong with a read that does not have this change: `lacks add 7 by process 1`.
+    pub fn lack(&self, change: &Change<'_>) -> String {
+        let noun = self.names.noun(change.operation);
+        match (self.kind, change.operation.function.as_str()) {
+            (Kind::Counter, _) => format!("lacks {noun} or an earlier change"),
+            (_, "remove" | "delete") => format!("does not reflect {noun}"),
+            _ => format!("lacks {noun}"),
+        }
+    }
+
     pub fn rules(&self) -> Box<dyn Rules + '_> {
         match self.kind {
             Kind::Counter => Box::new(sum::Sum::new(self)),

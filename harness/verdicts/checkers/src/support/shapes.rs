@@ -3,18 +3,17 @@
 use wrack_history::{Judgement, Operation, Value};
 
 use crate::Evidence;
-use crate::support::words::keyed;
 
 /// Why a read cannot be judged.
-pub(crate) fn misfit(read: &Operation, model: &str) -> String {
-    format!("{} does not fit the model {model}", keyed(read))
+pub(crate) fn misfit(read: &Operation, evidence: &Evidence<'_>) -> String {
+    format!("{} does not fit the model {}", evidence.names().keyed(read), evidence.model)
 }
 
 /// Makes a valid verdict unknown if a read has another shape than its model.
 pub(crate) fn doubt_misfits(judgement: &mut Judgement, evidence: &Evidence<'_>) {
     let mut operations = evidence.history.operations.iter();
     if let Some(read) = operations.find(|one| one.is_ok() && !fits(one, evidence.model)) {
-        judgement.doubt(misfit(read, evidence.model));
+        judgement.doubt(misfit(read, evidence));
     }
 }
 

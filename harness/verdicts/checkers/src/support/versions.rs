@@ -11,11 +11,10 @@ use rustc_hash::FxHashMap;
 use wrack_guarantees::sequential::is_acknowledged_change;
 use wrack_history::{Operation, SmolStr, Value};
 
-use crate::Evidence;
 use crate::support::changes::{Kind, SIBLINGS};
 use crate::support::effects::{Effect, by_key};
 use crate::support::register::{found, is_ok_read};
-use crate::support::words::told;
+use crate::{Evidence, Names};
 
 /// A position in the order of versions; 0 is the initial value.
 pub(crate) type Version = u64;
@@ -47,7 +46,8 @@ pub(crate) fn versions<'a>(evidence: &Evidence<'a>) -> Result<Vec<Versioned<'a>>
     let keys = evidence.by_key().iter();
     keys.map(|(key, operations)| {
         let effects = by_key.remove(key).unwrap_or_default();
-        Versioned::new((key, operations.clone()), &effects, initial)?.with_all_reads()
+        Versioned::new((key, operations.clone()), &effects, initial)?
+            .with_all_reads(evidence.names())
     })
     .collect()
 }
@@ -75,7 +75,7 @@ impl<'a> Versioned<'a> {
     }
 
     /// Errors: a read or cas found a value that is no version, or whose change began only later.
-    fn with_all_reads(self) -> Result<Self, String> {
+    fn with_all_reads(self, names: Names<'_>) -> Result<Self, String> {
         let by_id: FxHashMap<u64, &Operation> =
             self.operations.iter().map(|one| (one.id, *one)).collect();
         let is_placed = |read: &Operation| {
@@ -87,7 +87,7 @@ impl<'a> Versioned<'a> {
         };
         match self.operations.iter().find(|one| !is_placed(one)) {
             Some(read) => {
-                Err(format!("{}, which is not in the recorded order of versions", told(read)))
+                Err(format!("{}, which is not in the recorded order of versions", names.told(read)))
             }
             None => Ok(self),
         }

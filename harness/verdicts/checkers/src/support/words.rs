@@ -7,66 +7,78 @@ use wrack_history::duration::{SECOND, seconds};
 pub(crate) use wrack_history::value::short;
 use wrack_history::{History, NodeIndex, Operation, Outcome, SmolStr, Value};
 
+use crate::Names;
 use crate::phrase::{self, binding, is_read, place};
 
-/// The operation as a noun, for a text that has named its key: `write(7) by process 2`.
-pub(crate) fn noun(operation: &Operation) -> String {
-    noun_under(operation, "")
-}
-
-/// The same with its key: `write(7) on k1 by process 2`, `read of k1 = 4 by process 2`.
-pub(crate) fn keyed(operation: &Operation) -> String {
-    noun_under(operation, &operation.key)
-}
-
-fn noun_under(operation: &Operation, key: &str) -> String {
-    let (call, result) = (phrase::call(operation), short(&operation.result));
-    let what = match operation.argument.is_nil() && !operation.result.is_nil() {
-        _ if is_read(operation) && operation.is_ok() => {
-            format!("{call} of {}", binding(key, &result))
-        }
-        true => format!("{call} of {result}{}", place("on", key)),
-        false if key.is_empty() => call,
-        false => phrase::request(operation),
-    };
-    format!("{what} by process {}", operation.process)
-}
-
-/// The operation as a clause, without a time: `process 3 read k1 = 4`.
-pub(crate) fn sentence(operation: &Operation) -> String {
-    let Operation { process, key, argument, result, .. } = operation;
-    match (operation.function.as_str(), result) {
-        _ if !operation.is_ok() => with_outcome(operation),
-        _ if is_read(operation) => format!("process {process} read {}", reading(operation)),
-        ("write", Value::Nil) => {
-            format!("process {process} wrote {}", binding(key, &short(argument)))
-        }
-        ("contains", Value::Bool(is_there)) => {
-            let found = if *is_there { "found" } else { "did not find" };
-            format!("process {process} {found} {}{}", short(argument), within(operation))
-        }
-        _ => with_outcome(operation),
+impl Names<'_> {
+    /// The operation as a noun, for a text that has named its key: `write(7) by process 2`.
+    pub(crate) fn noun(self, operation: &Operation) -> String {
+        self.noun_under(operation, "")
     }
-}
 
-/// `process 3's cas(1, 2) on k1 succeeded`.
-fn with_outcome(operation: &Operation) -> String {
-    let mut what = phrase::request(operation);
-    let is_transaction = phrase::is_transaction(operation);
-    if is_transaction {
-        what += &format!(" ({})", list(&phrase::steps(operation, ELEMENTS_MAX)));
+    /// The same with its key: `write(7) on k1 by process 2`, `read of k1 = 4 by process 2`.
+    pub(crate) fn keyed(self, operation: &Operation) -> String {
+        self.noun_under(operation, &operation.key)
     }
-    let outcome = match (operation.outcome, &operation.result) {
-        (Outcome::Fail, _) => "failed".to_owned(),
-        (Outcome::Info, _) => "had an unknown outcome".to_owned(),
-        _ if is_transaction => "committed".to_owned(),
-        _ if phrase::finds_nothing(operation) => "returned nothing".to_owned(),
-        (_, result) if phrase::tells_membership(operation) => format!("returned {result}"),
-        (_, Value::Nil | Value::Bool(true)) => "succeeded".to_owned(),
-        (_, Value::Bool(false)) => "was refused".to_owned(),
-        (_, result) => format!("returned {}", short(result)),
-    };
-    format!("process {}'s {what} {outcome}", operation.process)
+
+    fn noun_under(self, operation: &Operation, key: &str) -> String {
+        let (call, result) = (phrase::call(operation), short(&operation.result));
+        let what = match operation.argument.is_nil() && !operation.result.is_nil() {
+            _ if is_read(operation) && operation.is_ok() => {
+                format!("{call} of {}", binding(key, &result))
+            }
+            true => format!("{call} of {result}{}", place("on", key)),
+            false if key.is_empty() => call,
+            false => phrase::request(operation),
+        };
+        format!("{what} by {}", self.client(operation))
+    }
+
+    /// The operation as a clause, without a time: `process 3 read k1 = 4`.
+    pub(crate) fn sentence(self, operation: &Operation) -> String {
+        let Operation { key, argument, result, .. } = operation;
+        let client = self.client(operation);
+        match (operation.function.as_str(), result) {
+            _ if !operation.is_ok() => self.with_outcome(operation),
+            _ if is_read(operation) => format!("{client} read {}", reading(operation)),
+            ("write", Value::Nil) => {
+                format!("{client} wrote {}", binding(key, &short(argument)))
+            }
+            ("contains", Value::Bool(is_there)) => {
+                let found = if *is_there { "found" } else { "did not find" };
+                format!("{client} {found} {}{}", short(argument), within(operation))
+            }
+            _ => self.with_outcome(operation),
+        }
+    }
+
+    /// `process 3's cas(1, 2) on k1 succeeded`.
+    fn with_outcome(self, operation: &Operation) -> String {
+        let mut what = phrase::request(operation);
+        let is_transaction = phrase::is_transaction(operation);
+        if is_transaction {
+            what += &format!(" ({})", list(&phrase::steps(operation, ELEMENTS_MAX)));
+        }
+        let outcome = match (operation.outcome, &operation.result) {
+            (Outcome::Fail, _) => "failed".to_owned(),
+            (Outcome::Info, _) => "had an unknown outcome".to_owned(),
+            _ if is_transaction => "committed".to_owned(),
+            _ if phrase::finds_nothing(operation) => "returned nothing".to_owned(),
+            (_, result) if phrase::tells_membership(operation) => format!("returned {result}"),
+            (_, Value::Nil | Value::Bool(true)) => "succeeded".to_owned(),
+            (_, Value::Bool(false)) => "was refused".to_owned(),
+            (_, result) => format!("returned {}", short(result)),
+        };
+        format!("{}'s {what} {outcome}", self.client(operation))
+    }
+
+    /// The operation as a clause, with its completion time if it has one.
+    pub(crate) fn told(self, operation: &Operation) -> String {
+        match operation.complete.ns {
+            u64::MAX => self.sentence(operation),
+            _ => format!("{} at {}", self.sentence(operation), done_at(operation)),
+        }
+    }
 }
 
 /// The number of elements that are shown of a list that a transaction has read.
@@ -101,14 +113,6 @@ pub(crate) fn within(operation: &Operation) -> String {
 /// the invocation, and so from the end of each operation that precedes this one.
 pub(crate) fn done_at(operation: &Operation) -> String {
     Moments::of([operation]).at(operation.complete.ns)
-}
-
-/// The operation as a clause, with its completion time if it has one.
-pub(crate) fn told(operation: &Operation) -> String {
-    match operation.complete.ns {
-        u64::MAX => sentence(operation),
-        _ => format!("{} at {}", sentence(operation), done_at(operation)),
-    }
 }
 
 /// The interval in which the operation was open: `(12.020 s to 12.031 s)`.

@@ -153,7 +153,7 @@ impl Etcd {
 /// A watch that breaks a promise in every order of the operations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokenWatch {
-    /// The watch, the promise and the event, as a sentence.
+    /// The watch, the promise and the event, as a sentence that stops before the contradicting operation.
     pub words: String,
     /// The positions of the watch and of the operation that contradicts it, if there is one.
     pub operations: Vec<usize>,
@@ -169,24 +169,15 @@ pub fn broken_watch(operations: &[&Operation]) -> Option<BrokenWatch> {
         let disorder = known.model.disorder(watch).map(|words| (words, None));
         let (words, other) =
             disorder.or_else(|| known.invented(watch)).or_else(|| known.missed(watch))?;
-        let by = other.map(|other| match operations[other] {
-            one if one.function == "watch" => format!("another watch {}", at(one)),
-            one => format!("the {} of process {} {}", one.function, one.process, at(one)),
-        });
         let what = if watch.is_prefix { "the prefix " } else { "" };
         let words = format!(
-            "the watch of {what}\"{}\" from revision {}, last answered {}, {words}{}",
+            "the watch of {what}\"{}\" from revision {}, last answered at {}, {words}",
             watch.key,
             watch.covered().start(),
-            at(operations[*position]),
-            by.unwrap_or_default(),
+            duration::seconds(operations[*position].complete.ns),
         );
         Some(BrokenWatch { words, operations: [*position].into_iter().chain(other).collect() })
     })
-}
-
-fn at(operation: &Operation) -> String {
-    format!("at {}", duration::seconds(operation.complete.ns))
 }
 
 /// What a watch breaks, as a predicate. If it names an operation, it ends before the name.

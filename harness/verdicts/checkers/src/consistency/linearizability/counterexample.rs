@@ -8,7 +8,8 @@ use wrack_history::Operation;
 use wrack_history::verdict::{Counterexample, Step};
 
 use super::call::{Call, calls};
-use crate::support::words::{Moments, sentence, short};
+use crate::Names;
+use crate::support::words::{Moments, short};
 
 /// No order is searched for more operations than these: the result would be too long to follow.
 const OPERATIONS_MAX: usize = 40;
@@ -21,6 +22,7 @@ const ORDERS_MAX: usize = 100_000;
 /// of a set of operations and a state only once (Lowe 2017). `whole` contains the operations as
 /// they were recorded.
 pub(super) fn counterexample(
+    names: Names<'_>,
     specification: Specification<'_>,
     small: &[Operation],
     whole: &[&Operation],
@@ -40,7 +42,7 @@ pub(super) fn counterexample(
     let moments = Moments::of(small);
     let blocked = walk.next(*done).filter(|call| calls[*call].required).filter(is_illegal);
     Some(Counterexample {
-        operations: small.iter().map(|operation| step(operation, whole, moments)).collect(),
+        operations: small.iter().map(|operation| step(names, operation, whole, moments)).collect(),
         legal: order.iter().map(id).collect(),
         state: model.show(state).into(),
         blocked: blocked.map(|call| id(&call)).collect(),
@@ -49,7 +51,7 @@ pub(super) fn counterexample(
 }
 
 /// The text of one operation. It is told as its client saw it, with the part that the contradiction needs.
-fn step(reduced: &Operation, whole: &[&Operation], moments: Moments) -> Step {
+fn step(names: Names<'_>, reduced: &Operation, whole: &[&Operation], moments: Moments) -> Step {
     let recorded = whole.iter().copied().find(|one| one.id == reduced.id).unwrap_or(reduced);
     let needed = if reduced.function != recorded.function {
         format!(", of which only the new value {} matters here", short(&reduced.argument))
@@ -64,7 +66,7 @@ fn step(reduced: &Operation, whole: &[&Operation], moments: Moments) -> Step {
     } else {
         format!(", of which only {} matters here", short(&reduced.result))
     };
-    let text = format!("{} {}{needed}", sentence(recorded), moments.span(recorded));
+    let text = format!("{} {}{needed}", names.sentence(recorded), moments.span(recorded));
     Step { id: reduced.id, text: text.into() }
 }
 

@@ -177,10 +177,10 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         });
         first.order_by(|((index, _), _)| *index);
         first.truncate(ANOMALIES_MAX);
-        let applied = evidence.applied();
+        let (names, applied) = (evidence.names(), evidence.applied());
         let anomalies = keys::map(&first, sum, |((_, core), operations)| {
             let small = shrink::shrink(specification, operations, core);
-            explain::explain(operations, &small, applied)
+            explain::explain(names, operations, &small, applied)
         });
         for (anomaly, conflict) in anomalies {
             judgement.contradict_with(anomaly, conflict);

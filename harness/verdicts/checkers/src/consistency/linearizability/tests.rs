@@ -301,7 +301,12 @@ fn decide_like_the_reference(random: &Random) -> Result<(), TestCaseError> {
             prop_assert!(!expected, "{}", context());
             let small = super::shrink::shrink(specification, &all, core);
             prop_assert!(!every_order(small.specification, &small.operations), "{small:#?}");
-            let (anomaly, conflict) = super::explain::explain(&all, &small, &AppliedOrder::of(&[]));
+            let (anomaly, conflict) = super::explain::explain(
+                crate::Names::Processes,
+                &all,
+                &small,
+                &AppliedOrder::of(&[]),
+            );
             let is_listed = |exhibit: &wrack_history::Exhibit| matches!(exhibit, wrack_history::Exhibit::Operation(id) if anomaly.operations.contains(id));
             prop_assert!(conflict.offending.as_ref().is_some_and(is_listed), "{:?}", anomaly);
             if let Some(paper) = anomaly.counterexample {

@@ -15,7 +15,7 @@ use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::anomaly::anomaly_of;
 use crate::support::tally::{KeepFirst, Sizes};
-use crate::support::words::{done_at, keyed, node};
+use crate::support::words::{done_at, node};
 
 /// Returns the largest staleness of the consumer; `None` if there is none, or no change for it.
 pub(super) fn judge<'h>(measure: &mut Measure<'_, 'h, '_>, evidence: &Evidence<'h>) -> Option<u64> {
@@ -46,7 +46,7 @@ pub(super) fn judge<'h>(measure: &mut Measure<'_, 'h, '_>, evidence: &Evidence<'
         if arrived_ns.is_none() {
             measure.never_arrives(change, ns, true);
             if ns <= measure.bound && late.is_empty() {
-                let what = keyed(change);
+                let what = evidence.names().keyed(change);
                 let why = format!(
                     "the run ended before the time limit was up, and the consumer had not yet \
                      processed {what}"

@@ -8,13 +8,13 @@ use wrack_history::{Anomaly, Conflict, Judgement, Operation, SmolStr};
 
 use super::unordered::{anomaly, exact};
 use super::{StalenessSeries, consumer};
-use crate::Evidence;
 use crate::explanation::Wording;
 use crate::phrase::call;
 use crate::support::changes::Unplaced;
 use crate::support::tally::{KeepFirst, Sizes, Tally, region};
 use crate::support::versions::Version;
-use crate::support::words::{done_at, keyed, sentence, stale_kind};
+use crate::support::words::{done_at, stale_kind};
+use crate::{Evidence, Names};
 
 /// A read, and how far it is behind.
 pub(super) struct Lag<'a> {
@@ -76,6 +76,10 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
         }
     }
 
+    pub fn names(&self) -> Names<'h> {
+        self.evidence.names()
+    }
+
     /// Judges the reads of one key. Its anomaly is the first read that breaks the bound, and `why`
     /// says what the read at a position lacks.
     pub fn key(&mut self, lags: &[Lag<'a>], why: impl Fn(usize) -> String) {
@@ -104,7 +108,7 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
             Some(Unplaced::Impossible(_)) => return self.has_no_bound = true,
             Some(Unplaced::Undecided(why)) => {
                 self.is_undecided = true;
-                self.judgement.doubt(told(lag.read, why));
+                self.judgement.doubt(told(self.names(), lag.read, why));
             }
             None => (),
         }
@@ -148,12 +152,11 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
     fn anomaly(&self, lag: &Lag<'_>, why: impl Fn() -> String) -> Anomaly {
         let explanation = match (&lag.unplaced, lag.missed) {
             (Some(Unplaced::Impossible(why)), _) => {
-                Wording::new("Impossible read", told(lag.read, why))
+                Wording::new("Impossible read", told(self.names(), lag.read, why))
             }
-            (_, Some((change, ns))) => {
-                too_stale(lag.read, change, ns, self.bound).with_proof(told(lag.read, &why()))
-            }
-            (_, None) => Wording::new("Stale read", told(lag.read, &why())),
+            (_, Some((change, ns))) => too_stale(self.names(), lag.read, change, ns, self.bound)
+                .with_proof(told(self.names(), lag.read, &why())),
+            (_, None) => Wording::new("Stale read", told(self.names(), lag.read, &why())),
         };
         let shown: Vec<_> =
             lag.missed.map(|(change, _)| change).into_iter().chain([lag.read]).collect();
@@ -192,7 +195,11 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
         let bound = match self.open.filter(|(_, ns)| self.is_open_for_good || *ns == most) {
             _ if self.has_no_bound => "no bound would hold".to_owned(),
             Some((change, _)) => {
-                format!("at least {}, because {} never arrives", below(most), keyed(change))
+                format!(
+                    "at least {}, because {} never arrives",
+                    below(most),
+                    self.names().keyed(change)
+                )
             }
             None if self.is_undecided => format!("at least {}", below(most)),
             None => format!("{} would hold", above(most)),
@@ -207,15 +214,21 @@ impl<'e, 'h, 'a> Measure<'e, 'h, 'a> {
 }
 
 /// The read, and words about it.
-pub(crate) fn told(read: &Operation, words: &str) -> String {
-    format!("{} at {}, {words}", sentence(read), done_at(read))
+pub(crate) fn told(names: Names<'_>, read: &Operation, words: &str) -> String {
+    format!("{} at {}, {words}", names.sentence(read), done_at(read))
 }
 
 /// The headline for a read that was `ns` behind `change`.
-pub(super) fn too_stale(read: &Operation, change: &Operation, ns: u64, bound_ns: u64) -> Wording {
+pub(super) fn too_stale(
+    names: Names<'_>,
+    read: &Operation,
+    change: &Operation,
+    ns: u64,
+    bound_ns: u64,
+) -> Wording {
     let statement = format!(
         "{}, which was {} behind {} (limit {})",
-        sentence(read),
+        names.sentence(read),
         duration::beside(ns, bound_ns),
         call(change),
         duration::format(bound_ns)

@@ -107,6 +107,6 @@ fn why((object, behind): (&Object<'_>, &Behind), read: &Operation, bound_ns: u64
         false => "",
     };
     let (lack, before) =
-        (change.lack(object.kind), wrack_history::duration::beside(missed.ns, bound_ns));
+        (object.lack(change), wrack_history::duration::beside(missed.ns, bound_ns));
     format!("which {lack}{assumed}, {how} {before} before the read began")
 }

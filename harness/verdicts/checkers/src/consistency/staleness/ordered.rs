@@ -8,10 +8,10 @@ use wrack_history::{Operation, duration};
 
 use super::measure::{Lag, Measure, see};
 use crate::support::versions::{Version, Versioned};
-use crate::support::words::{done_at, noun};
+use crate::support::words::done_at;
 
 pub(super) fn judge<'a>(measure: &mut Measure<'_, '_, 'a>, keys: &[Versioned<'a>], end_ns: u64) {
-    let bound_ns = measure.bound;
+    let (names, bound_ns) = (measure.names(), measure.bound);
     for key in keys {
         let newer = Newer::new(key);
         let lag = |(read, version): (&'a Operation, Version)| {
@@ -22,7 +22,8 @@ pub(super) fn judge<'a>(measure: &mut Measure<'_, '_, 'a>, keys: &[Versioned<'a>
         let lags: Vec<Lag<'_>> = key.reads().map(lag).collect();
         measure.key(&lags, |position| {
             let (write, ns) = lags[position].missed.expect("a stale read has a newer write");
-            let (what, at, before) = (noun(write), done_at(write), duration::beside(ns, bound_ns));
+            let (what, at, before) =
+                (names.noun(write), done_at(write), duration::beside(ns, bound_ns));
             format!("but the newer {what} had completed at {at}, {before} before the read began")
         });
         let into = (&mut measure.judgement, &mut measure.visibility, &mut measure.series);

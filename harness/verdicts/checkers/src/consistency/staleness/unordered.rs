@@ -26,8 +26,8 @@ use crate::explanation::Wording;
 use crate::phrase::call;
 use crate::support::anomaly::{conflict_among, named_key};
 use crate::support::tally::{KeepFirst, Sizes, Tally, some_ids};
-use crate::support::words::{Moments, list, noun, of, sentence};
-use crate::{Evidence, doubted};
+use crate::support::words::{Moments, list, of};
+use crate::{Evidence, Names, doubted};
 
 /// From when on a version is old.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -167,11 +167,18 @@ impl Found {
         match broken.min_by_key(|(read, _)| read.complete) {
             Some((read, Behind::Unwritten)) => {
                 let later = key.sources[read.value].first();
-                unwritten(read.operation, later.map(|later| key.changes[*later].operation))
+                unwritten(
+                    evidence.names(),
+                    read.operation,
+                    later.map(|later| key.changes[*later].operation),
+                )
             }
-            Some((read, &Behind::By { ns, newer })) => {
-                replaced([key.changes[newer].operation, read.operation], ns, bound)
-            }
+            Some((read, &Behind::By { ns, newer })) => replaced(
+                evidence.names(),
+                [key.changes[newer].operation, read.operation],
+                ns,
+                bound,
+            ),
             _ => stale_by_effects(evidence, operations, key, bound)
                 .unwrap_or_else(|| self.no_order(evidence, key, bound)),
         }
@@ -194,7 +201,9 @@ impl Found {
             return Explained { explanation: words, shown, conflict };
         }
         let moments = Moments::of(shown.iter().copied());
-        let reads = shown.iter().map(|read| format!("{} {}", noun(read), moments.span(read)));
+        let reads = shown
+            .iter()
+            .map(|read| format!("{} {}", evidence.names().noun(read), moments.span(read)));
         let words = Wording::new(
             "Stale read",
             format!(
@@ -240,27 +249,31 @@ fn stale_by_effects<'a>(
     reads.into_iter().find_map(|read| {
         let newer = applied.missed_write(operations, read)?;
         let ns = read.invoke.ns.saturating_sub(newer.complete.ns);
-        (ns > bound).then(|| replaced([newer, read], ns, bound))
+        (ns > bound).then(|| replaced(evidence.names(), [newer, read], ns, bound))
     })
 }
 
-fn replaced(shown: [&Operation; 2], ns: u64, bound: u64) -> Explained<'_> {
+fn replaced<'a>(names: Names<'_>, shown: [&'a Operation; 2], ns: u64, bound: u64) -> Explained<'a> {
     let ([newer, read], moments) = (shown, Moments::of(shown));
     let proof = format!(
         "{} in a read that began at {}, but {} had replaced that value by {}",
-        sentence(read),
+        names.sentence(read),
         moments.at(read.invoke.ns),
-        noun(newer),
+        names.noun(newer),
         moments.at(read.invoke.ns - ns),
     );
     Explained {
-        explanation: super::measure::too_stale(read, newer, ns, bound).with_proof(proof),
+        explanation: super::measure::too_stale(names, read, newer, ns, bound).with_proof(proof),
         shown: shown.to_vec(),
         conflict: Conflict::between(read, newer),
     }
 }
 
-fn unwritten<'a>(read: &'a Operation, later: Option<&'a Operation>) -> Explained<'a> {
+fn unwritten<'a>(
+    names: Names<'_>,
+    read: &'a Operation,
+    later: Option<&'a Operation>,
+) -> Explained<'a> {
     let shown: Vec<&Operation> = later.into_iter().chain([read]).collect();
     let moments = Moments::of(shown.iter().copied());
     let why = later.map_or("no write of that value took effect".to_owned(), |write| {
@@ -268,7 +281,7 @@ fn unwritten<'a>(read: &'a Operation, later: Option<&'a Operation>) -> Explained
     });
     let at = moments.at(read.complete.ns);
     let explanation =
-        Wording::new("Unwritten value", format!("{} at {at}, but {why}", sentence(read)));
+        Wording::new("Unwritten value", format!("{} at {at}, but {why}", names.sentence(read)));
     Explained { explanation, shown, conflict: Conflict::new(read, later) }
 }
 

@@ -51,14 +51,14 @@ fn lost(object: &Object<'_>, judgement: &mut Judgement) -> Vec<u64> {
         let mut first = None;
         for (read, behind) in object.reads.iter().zip(rules.behind(&known_ns)) {
             if let Some(Unplaced::Impossible(why) | Unplaced::Undecided(why)) = behind.unplaced {
-                judgement.doubt(told(read.operation, &why));
+                judgement.doubt(told(object.names, read.operation, &why));
             }
             first = first.or(behind.missed.map(|missed| (read.operation, missed.change)));
         }
         let Some((read, position)) = first else { break };
         let change = &object.changes[position];
         if lost.is_empty() {
-            let (lack, at) = (change.lack(object.kind), done_at(change.operation));
+            let (lack, at) = (object.lack(change), done_at(change.operation));
             let why = Wording::new(
                 "Lost write",
                 format!("the final value {} {lack}, which was acknowledged at {at}", reading(read)),

@@ -19,7 +19,7 @@ use crate::Evidence;
 use crate::explanation::Wording;
 use crate::phrase::request;
 use crate::support::tally::KeepFirst;
-use crate::support::words::{count, keyed, list, node};
+use crate::support::words::{count, list, node};
 
 /// Judges every recovery.
 pub(super) fn judge<'a>(
@@ -192,7 +192,7 @@ fn anomaly(evidence: &Evidence<'_>, record: &FactRecord, missing: &[&Operation])
         _ => format!("{} and {}", request(missing[0]), count(missing.len() - 1, "other write")),
     };
     let (node, at) = (node(evidence.nodes, record.node), duration::seconds(record.ns));
-    let nouns: Vec<String> = missing.iter().map(|write| keyed(write)).collect();
+    let nouns: Vec<String> = missing.iter().map(|write| evidence.names().keyed(write)).collect();
     let lost = if missing.len() == 1 { "it was" } else { "they were" };
     let same_key = missing.iter().all(|write| write.key == missing[0].key);
     let explanation = Wording::new(

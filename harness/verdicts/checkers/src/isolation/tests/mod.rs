@@ -17,11 +17,12 @@ use super::level::{ALL, Level};
 use super::observed::observe;
 use super::relations::View;
 use super::transactions::{Style, Transactions};
+use crate::Names;
 
 /// The decision for one level alone.
 fn decided(operations: &[Operation], style: Style, level: Level) -> Result<bool, String> {
-    let observed =
-        observe(operations, style, &Value::Nil, true).expect("transactions of the model");
+    let observed = observe(operations, style, &Value::Nil, true, Names::Processes)
+        .expect("transactions of the model");
     let mut answer = Answer::of(&observed, &[level], &[]);
     if level >= Level::Prefix && level != Level::ParallelSnapshotIsolation {
         let orders = answer.orders.iter().map(|(_, order)| order);
@@ -59,8 +60,8 @@ fn assert_explains(history: &Transactions<'_>, level: Level, order: &Order) {
 
 /// The decisions for all levels together.
 fn all_decided(operations: &[Operation], style: Style) -> Vec<Result<bool, String>> {
-    let observed =
-        observe(operations, style, &Value::Nil, true).expect("transactions of the model");
+    let observed = observe(operations, style, &Value::Nil, true, Names::Processes)
+        .expect("transactions of the model");
     let levels: Vec<Level> = ALL.iter().map(|info| info.level).collect();
     Answer::of(&observed, &levels, &[]).verdicts.into_values().collect()
 }
@@ -107,7 +108,7 @@ proptest! {
     fn the_name_of_an_anomaly_claims_only_levels_that_are_broken(seed in any::<u64>()) {
         for style in [Style::ListAppend, Style::Register] {
             let operations = random::history(seed, style);
-            let observed = observe(&operations, style, &Value::Nil, true).unwrap();
+            let observed = observe(&operations, style, &Value::Nil, true, Names::Processes).unwrap();
             let judge = |level| Answer::of(&observed, &[level], &[]).judgements(&observed.transactions, &[level], &|_, _| None).remove(0);
             let judgements: Vec<_> = ALL.iter().map(|info| judge(info.level)).collect();
             for anomaly in judgements.iter().flat_map(|judgement| &judgement.anomalies) {
@@ -122,7 +123,7 @@ proptest! {
     fn transactions_can_be_executed_if_and_only_if_a_level_holds(seed in any::<u64>()) {
         for style in [Style::ListAppend, Style::Register] {
             let operations = random::history(seed, style);
-            let observed = observe(&operations, style, &Value::Nil, true).unwrap();
+            let observed = observe(&operations, style, &Value::Nil, true, Names::Processes).unwrap();
             let history = &observed.transactions;
             if !observed.findings.is_empty() || history.reads_choice() {
                 continue;

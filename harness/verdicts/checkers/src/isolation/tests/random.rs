@@ -188,7 +188,12 @@ pub(crate) fn with_few_values(mut operations: Vec<Operation>, style: Style) -> V
 pub fn shown(operations: &[Operation]) -> String {
     let line = |one: &Operation| {
         let span = (one.invoke.index, one.complete.index);
-        format!("session {} {:?} {span:?} {}\n", one.session, one.outcome, words::whole(one, None))
+        format!(
+            "session {} {:?} {span:?} {}\n",
+            one.session,
+            one.outcome,
+            words::whole(crate::Names::Processes, one, None)
+        )
     };
     operations.iter().map(line).collect()
 }

@@ -9,6 +9,7 @@ use wrack_history::{Operation, Value};
 
 use super::terms::Terms;
 use super::{Finding, name};
+use crate::Names;
 use crate::explanation::Wording;
 use crate::support::words::{done_at, short};
 
@@ -164,6 +165,7 @@ pub(super) struct Followed<'a> {
 
 /// Follows the consumers of a history; `known` returns the value at an offset.
 pub(super) fn follow<'a>(
+    names: Names<'_>,
     operations: &'a [Operation],
     terms: &Terms,
     known: impl Fn(&'a str, i64) -> Option<&'a Value>,
@@ -197,7 +199,7 @@ pub(super) fn follow<'a>(
                 before.id == read.id || !subscribes && before.invoke.index >= since
             };
             if let Some(before) = before.filter(|(_, before)| is_bound(before)) {
-                followed.findings.extend(step(before, (offset, read), key, terms, &known));
+                followed.findings.extend(step(names, before, (offset, read), key, terms, &known));
             }
         }
     }
@@ -206,16 +208,16 @@ pub(super) fn follow<'a>(
 
 /// The violation in the step from one received entry to the next, if there is one.
 fn step<'a>(
+    names: Names<'_>,
     (reached, before): (i64, &'a Operation),
     (offset, poll): (i64, &'a Operation),
     key: &'a str,
     terms: &Terms,
     known: impl Fn(&'a str, i64) -> Option<&'a Value>,
 ) -> Option<Finding<'a>> {
-    let (process, at, name) = (poll.process, done_at(poll), name(key));
+    let (client, at, name) = (names.client(poll), done_at(poll), name(key));
     let handed = format!(
-        "process {process} received offset {offset} of {name} at {at}, after offset {reached} at \
-         {}",
+        "{client} received offset {offset} of {name} at {at}, after offset {reached} at {}",
         done_at(before)
     );
     let finding = |kind, explanation| {
@@ -238,7 +240,7 @@ fn step<'a>(
         "skipped",
         Wording::new(
             "Skipped entry",
-            format!("process {process} skipped {value} at offset {passed} of {name}"),
+            format!("{client} skipped {value} at offset {passed} of {name}"),
         )
         .with_proof(handed),
     )

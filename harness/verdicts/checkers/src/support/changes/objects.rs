@@ -9,7 +9,6 @@ use super::{Change, Found, Kind, Object, Read, Sight};
 use crate::Evidence;
 use crate::replication::deliveries::Deliveries;
 use crate::support::shapes::misfit;
-use crate::support::words::keyed;
 
 /// The history and facts from which the objects are made.
 pub(crate) struct Objects<'e, 'a> {
@@ -62,7 +61,7 @@ impl<'e, 'a> Objects<'e, 'a> {
             }
         }
         reads.order_by(|read| read.operation.complete);
-        Ok(Object { kind, changes, reads, sight, initial })
+        Ok(Object { kind, changes, reads, sight, names: self.evidence.names(), initial })
     }
 
     /// The part that an operation changes.
@@ -74,7 +73,11 @@ impl<'e, 'a> Objects<'e, 'a> {
                 Ok(Kind::Counter)
             }
             (Kind::Siblings, "write") => Ok(Kind::Siblings),
-            _ => Err(format!("{} is not among {}", keyed(change), self.kind.algorithm())),
+            _ => Err(format!(
+                "{} is not among {}",
+                self.evidence.names().keyed(change),
+                self.kind.algorithm()
+            )),
         }
     }
 
@@ -86,7 +89,7 @@ impl<'e, 'a> Objects<'e, 'a> {
             (_, "read", value) => self.found(part, value),
             _ => None,
         };
-        Ok(Read { operation, found: found.ok_or_else(|| misfit(operation, self.evidence.model))? })
+        Ok(Read { operation, found: found.ok_or_else(|| misfit(operation, self.evidence))? })
     }
 
     /// The part of a value; nil is the empty object.

@@ -7,7 +7,7 @@ use rustc_hash::FxHashMap;
 use wrack_history::Value;
 
 use super::{Behind, Object, Read, Rules, Session, Sight, Unplaced, best_so_far, by_time};
-use crate::support::words::{noun, short};
+use crate::support::words::short;
 
 pub(super) struct Siblings<'o, 'a> {
     object: &'o Object<'a>,
@@ -65,8 +65,8 @@ impl<'o, 'a> Siblings<'o, 'a> {
         {
             Some((later, earlier)) => Err(format!(
                 "but {} had replaced {}",
-                noun(later.operation),
-                noun(earlier.operation)
+                self.object.names.noun(later.operation),
+                self.object.names.noun(earlier.operation)
             )),
             None => Ok(sole),
         }

@@ -51,7 +51,8 @@ fn compare<O: Order + Default>(
     }
     if let Answer::Contradiction(core) = &answer {
         let small = shrink(specification, &all, core);
-        let (anomaly, conflict) = explain(&all, &small, &AppliedOrder::of(&[]));
+        let (anomaly, conflict) =
+            explain(crate::Names::Processes, &all, &small, &AppliedOrder::of(&[]));
         let is_listed = |exhibit: &wrack_history::Exhibit| matches!(exhibit, wrack_history::Exhibit::Operation(id) if anomaly.operations.contains(id));
         prop_assert!(conflict.offending.as_ref().is_some_and(is_listed), "{:?}", anomaly);
         let small = small.operations;

@@ -114,10 +114,10 @@ impl<'a> Explainer<'a> {
         let text = Wording::new(
             "Duplicate delivery",
             format!(
-                "{value}{} was returned to process {} and again to process {}",
+                "{value}{} was returned to {} and again to {}",
                 within(one),
-                one.process,
-                other.process
+                self.names.client(one),
+                self.names.client(other)
             ),
         )
         .with_proof(whence);

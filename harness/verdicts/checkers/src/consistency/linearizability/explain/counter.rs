@@ -175,9 +175,9 @@ impl<'a> Explainer<'a> {
             let text = Wording::new(
                 "Counter went backwards",
                 format!(
-                    "{} after process {} had already seen {}",
+                    "{} after {} had already seen {}",
                     self.sentence(later.operation),
-                    full.process,
+                    self.names.client(full),
                     earlier.sum
                 ),
             )

@@ -43,9 +43,9 @@ impl<'a> Explainer<'a> {
             Wording::new(
                 "Duplicate fencing token",
                 format!(
-                    "process {} and process {} both received token {first}{}",
-                    a.process,
-                    b.process,
+                    "{} and {} both received token {first}{}",
+                    self.names.client(a),
+                    self.names.client(b),
                     of(b)
                 ),
             )
@@ -53,10 +53,10 @@ impl<'a> Explainer<'a> {
             Wording::new(
                 "Fencing token went backwards",
                 format!(
-                    "process {} received token {second}{} after process {} had received {first}",
-                    b.process,
+                    "{} received token {second}{} after {} had received {first}",
+                    self.names.client(b),
                     of(b),
-                    a.process
+                    self.names.client(a)
                 ),
             )
         };
@@ -93,11 +93,11 @@ impl<'a> Explainer<'a> {
         let text = Wording::new(
             "Two lock holders",
             format!(
-                "process {} acquired the lock{} at {} while process {} still held it",
-                second.process,
+                "{} acquired the lock{} at {} while {} still held it",
+                self.names.client(second),
                 of(second),
                 done_at(second),
-                last.process
+                self.names.client(last)
             ),
         )
         .with_proof(format!(

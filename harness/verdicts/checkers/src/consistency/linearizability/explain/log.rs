@@ -95,9 +95,9 @@ impl<'a> Explainer<'a> {
             let text = Wording::new(
                 "Conflicting reads",
                 format!(
-                    "{} found {entry} at position {position}, but process {} found {rival} there",
+                    "{} found {entry} at position {position}, but {} found {rival} there",
                     self.the_read(one),
-                    other.process
+                    self.names.client(other)
                 ),
             );
             explanation(text, Conflict::of_rivals(one, other), [one, other])

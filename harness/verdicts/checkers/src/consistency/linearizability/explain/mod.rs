@@ -32,11 +32,12 @@ use super::call::Answer;
 use super::counterexample::counterexample;
 use super::decide;
 use super::shrink::{self, Small};
+use crate::Names;
 use crate::explanation::Wording;
 use crate::phrase::call;
 use crate::support::anomaly::{conflict_among, named_key};
 use crate::support::applied::AppliedOrder;
-use crate::support::words::{Moments, of, sentence, span};
+use crate::support::words::{Moments, of, span};
 
 const OPERATIONS_MAX: usize = 20;
 
@@ -45,12 +46,13 @@ const COMPARED_MAX: usize = 200;
 
 /// The anomaly of `small`, a part of the key's operations that has no legal order.
 pub(super) fn explain(
+    names: Names<'_>,
     whole: &[&Operation],
     Small { specification, since, operations: small }: &Small<'_>,
     applied: &AppliedOrder,
 ) -> (Anomaly, Conflict) {
     let explainer =
-        Explainer { initial: specification.initial, since: *since, whole, small, applied };
+        Explainer { names, initial: specification.initial, since: *since, whole, small, applied };
     let told = match specification.model {
         model if specification.own.iter().any(|own| own.info.name == model) => {
             explainer.own(*specification)
@@ -83,7 +85,7 @@ pub(super) fn explain(
         at_ns: at_ns.or(at.map(|operation| operation.complete.ns).max()),
         key: named_key(&whole[0].key),
         operations: ids(&operations),
-        counterexample: counterexample(*specification, small, whole),
+        counterexample: counterexample(names, *specification, small, whole),
         ..text.into()
     };
     (anomaly, conflict)
@@ -120,6 +122,7 @@ fn explanation<'a>(
 }
 
 struct Explainer<'a> {
+    names: Names<'a>,
     initial: &'a Value,
     /// The read that returned this value, if the history did not start with it.
     since: Option<&'a Operation>,
@@ -139,7 +142,7 @@ impl<'a> Explainer<'a> {
 
     fn the_read(&self, read: &Operation) -> String {
         let full = self.full(read);
-        format!("process {}'s read{}", full.process, of(full))
+        format!("{}'s read{}", self.names.client(full), of(full))
     }
 
     fn noun(&self, operation: &Operation) -> String {
@@ -147,7 +150,7 @@ impl<'a> Explainer<'a> {
     }
 
     fn sentence(&self, operation: &Operation) -> String {
-        sentence(self.full(operation))
+        self.names.sentence(self.full(operation))
     }
 
     /// `write(1) had already completed`.
@@ -188,9 +191,9 @@ impl<'a> Explainer<'a> {
         Wording::new(
             "Stale read",
             format!(
-                "{} did not find {what}, although process {} had already seen it",
+                "{} did not find {what}, although {} had already seen it",
                 self.the_read(read),
-                earlier.process
+                self.names.client(earlier)
             ),
         )
     }
@@ -244,7 +247,9 @@ impl<'a> Explainer<'a> {
         shown.order_by(|one| (Some(one.id) == last.map(|last| last.id), one.invoke));
         shown.drain(..full.len().saturating_sub(OPERATIONS_MAX));
         shown.order_by(|one| one.invoke);
-        let line = |operation: &&Operation| format!("{} {}", sentence(operation), span(operation));
+        let line = |operation: &&Operation| {
+            format!("{} {}", self.names.sentence(operation), span(operation))
+        };
         let lines: Vec<String> = shown.iter().map(line).collect();
         let more = match full.len().saturating_sub(OPERATIONS_MAX) {
             0 => String::new(),
@@ -257,7 +262,10 @@ impl<'a> Explainer<'a> {
         let text = match last {
             Some(last) => Wording::new(
                 "Not linearizable",
-                format!("{}, which no order of the operations can explain", sentence(last)),
+                format!(
+                    "{}, which no order of the operations can explain",
+                    self.names.sentence(last)
+                ),
             ),
             None => Wording::new(
                 "Not linearizable",

@@ -15,9 +15,9 @@ impl<'a> Explainer<'a> {
             let text = Wording::new(
                 "Unwritten value",
                 format!(
-                    "process {} read {register} = {value}{} at {}, but no client wrote {value} \
+                    "{} read {register} = {value}{} at {}, but no client wrote {value} \
                      there",
-                    full.process,
+                    self.names.client(full),
                     within(full),
                     done_at(full)
                 ),

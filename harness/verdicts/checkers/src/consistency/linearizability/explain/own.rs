@@ -12,7 +12,7 @@ use super::super::shrink::{STATES_MAX, in_doubt};
 use super::{Explainer, Explanation, OPERATIONS_MAX, conflict_at};
 use crate::explanation::Wording;
 use crate::phrase::is_read;
-use crate::support::words::{count, sentence, short};
+use crate::support::words::{count, short};
 
 /// The sweep gives up after this many steps of the model.
 const STEPS_MAX: usize = 2_000_000;
@@ -76,7 +76,7 @@ impl<'a> Explainer<'a> {
         Some(Explanation {
             text: Wording::new(
                 "Not linearizable",
-                format!("{}{result}, {expected}", sentence(failing)),
+                format!("{}{result}, {expected}", self.names.sentence(failing)),
             )
             .with_proof(format!("{after}the model's state is {shown}")),
             conflict: conflict_at(failing, &operations),

@@ -6,7 +6,7 @@ use super::{Explainer, Explanation, explanation};
 use crate::explanation::Wording;
 use crate::phrase::{call, is_read};
 use crate::support::register::{found, is_ok_read, is_refused, left};
-use crate::support::words::{done_at, noun, on, sentence, short, stale_kind, told};
+use crate::support::words::{done_at, on, short, stale_kind};
 
 impl<'a> Explainer<'a> {
     pub(super) fn register(&self) -> Option<Explanation<'a>> {
@@ -78,7 +78,7 @@ impl<'a> Explainer<'a> {
             let proof = if others.is_empty() {
                 others
             } else {
-                format!("{}{others}", told(self.full(finder)))
+                format!("{}{others}", self.names.told(self.full(finder)))
             };
             explanation(text.with_proof(proof), Conflict::between(finder, writer), [finder, writer])
         })
@@ -138,8 +138,8 @@ impl<'a> Explainer<'a> {
             )
             .with_proof(format!(
                 "{}, but {} {what} at {}{}",
-                told(finder_in_full),
-                noun(self.full(change)),
+                self.names.told(finder_in_full),
+                self.names.noun(self.full(change)),
                 done_at(self.full(change)),
                 self.others(writer, value)
             ));
@@ -185,15 +185,15 @@ impl<'a> Explainer<'a> {
             let text = Wording::new(
                 stale_kind(self.full(finder)),
                 format!(
-                    "{} after process {} had already seen the newer value {}",
+                    "{} after {} had already seen the newer value {}",
                     self.sentence(finder),
-                    other.process,
+                    self.names.client(other),
                     short(newer)
                 ),
             )
             .with_proof(format!(
                 "{}, but the newer value was returned at {}{}",
-                told(self.full(finder)),
+                self.names.told(self.full(finder)),
                 done_at(self.full(other)),
                 self.others(writer, value)
             ));
@@ -214,14 +214,14 @@ impl<'a> Explainer<'a> {
             "Stale read",
             format!(
                 "{} after it had been overwritten with {}",
-                sentence(read),
+                self.names.sentence(read),
                 short(left(change)?)
             ),
         );
         let proof = format!(
             "{}, but the nodes had applied {} after the write of {}, and it had completed at {}",
-            told(read),
-            noun(change),
+            self.names.told(read),
+            self.names.noun(change),
             short(&read.result),
             done_at(change),
         );
@@ -266,7 +266,7 @@ explanation(text, Conflict::of_rivals(other, finder), operations)
         )
         .with_proof(format!(
             "{} had completed at {}, and no other write could have come in between",
-            noun(writer),
+            self.names.noun(writer),
             done_at(writer)
         ));
         explanation(text, Conflict::between(refused, writer), [refused, writer])

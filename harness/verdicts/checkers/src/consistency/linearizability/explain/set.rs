@@ -189,10 +189,10 @@ impl<'a> Explainer<'a> {
                 let text = Wording::new(
                     "Conflicting reads",
                     format!(
-                        "{} found {mine} without {theirs}, but process {} found {theirs} \
+                        "{} found {mine} without {theirs}, but {} found {theirs} \
                          without {mine}",
                         self.the_read(one),
-                        other.process
+                        self.names.client(other)
                     ),
                 );
                 let both = |(_, element): &(&Operation, &Value)| [mine, theirs].contains(element);

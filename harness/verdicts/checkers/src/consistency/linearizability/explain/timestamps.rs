@@ -19,16 +19,21 @@ impl<'a> Explainer<'a> {
             Wording::new(
                 "Duplicate timestamp",
                 format!(
-                    "process {} and process {} both received {}",
-                    a.process, b.process, a.result
+                    "{} and {} both received {}",
+                    self.names.client(a),
+                    self.names.client(b),
+                    a.result
                 ),
             )
         } else {
             Wording::new(
                 "Timestamp went backwards",
                 format!(
-                    "process {} received {} after process {} had received {}",
-                    b.process, b.result, a.process, a.result
+                    "{} received {} after {} had received {}",
+                    self.names.client(b),
+                    b.result,
+                    self.names.client(a),
+                    a.result
                 ),
             )
         };

@@ -10,7 +10,12 @@ impl<'a> Explainer<'a> {
         let (a, b) = self.pairs().find(|(a, b)| a.is_ok() && b.is_ok() && a.result == b.result)?;
         let text = Wording::new(
             "Duplicate ID",
-            format!("process {} and process {} both received {}", a.process, b.process, a.result),
+            format!(
+                "{} and {} both received {}",
+                self.names.client(a),
+                self.names.client(b),
+                a.result
+            ),
         );
         explanation(text, Conflict::of_rivals(a, b), [a, b])
     }

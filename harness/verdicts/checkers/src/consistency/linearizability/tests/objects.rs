@@ -2,9 +2,9 @@
 
 use wrack_history::{Value, Verdict};
 
+use crate::Names;
 use crate::consistency::linearizability::GUARANTEE;
 use crate::support::story::value;
-use crate::support::words::sentence;
 
 #[test]
 fn a_list_keeps_its_entries_in_their_places() {
@@ -70,7 +70,7 @@ fn an_explanation_is_true_of_the_whole_history() {
     assert!(!steps.is_empty());
     for step in steps {
         let operation = recorded.iter().find(|operation| operation.id == step.id).unwrap();
-        assert!(step.text.starts_with(&sentence(operation)), "{step:?}");
+        assert!(step.text.starts_with(&Names::Processes.sentence(operation)), "{step:?}");
     }
 }
 

@@ -10,8 +10,8 @@ use wrack_history::{History, Operation, Outcome, Setting, Settings, Value, Verdi
 
 use super::bound;
 use crate::support::story;
-use crate::support::words::{sentence, span};
-use crate::{Evidence, Timing, by_code};
+use crate::support::words::span;
+use crate::{Evidence, Names, Timing, by_code};
 
 const MODELS: [&str; 4] = ["set", "counter", "cart", "register"];
 
@@ -205,7 +205,9 @@ impl<'a> Oracle<'a> {
 }
 
 fn lines(history: &History) -> String {
-    let line = |one: &Operation| format!("\n@{} {} {}", one.session, sentence(one), span(one));
+    let line = |one: &Operation| {
+        format!("\n@{} {} {}", one.session, Names::Processes.sentence(one), span(one))
+    };
     history.operations.iter().map(line).collect()
 }
 
