@@ -11,6 +11,8 @@ use wrack_plain_text::note::sentence;
 use wrack_plain_text::order::{self, Entry};
 
 const PREFIX: &str = "wrack.";
+/// Starts the stored message of a failed assertion that is an excess.
+const EXCESS: &str = "too many: ";
 
 /// The facts of a run, with its events between them, and the data of the whole run at their end.
 pub(crate) fn to_stored(run: &Run) -> Vec<FactRecord> {
@@ -21,6 +23,13 @@ pub(crate) fn to_stored(run: &Run) -> Vec<FactRecord> {
         }
     };
     let mut facts = Vec::from_iter(order::merge(&run.facts, &run.events).into_iter().map(record));
+    for record in &mut facts {
+        if let Fact::AssertionFailed { message, is_excess, .. } = &mut record.fact
+            && std::mem::take(is_excess)
+        {
+            *message = format!("{EXCESS}{message}").into();
+        }
+    }
     let at_end = |fact| FactRecord { ns: run.phases.end_ns, node: 0, fact };
     facts.extend(run.had_overtime.then(|| at_end(custom("overtime", Value::Nil))));
     facts.extend(run.demand.iter().map(|demand| at_end(custom("demand", demand.write()))));
@@ -33,7 +42,12 @@ pub(crate) fn to_stored(run: &Run) -> Vec<FactRecord> {
 
 /// Gives a run these facts, and what those of Wrack among them stand for.
 pub(crate) fn read_stored(facts: Vec<FactRecord>, run: &mut Run) {
-    for record in facts {
+    for mut record in facts {
+        if let Fact::AssertionFailed { message, is_excess, .. } = &mut record.fact
+            && let Some(rest) = message.strip_prefix(EXCESS)
+        {
+            (*message, *is_excess) = (rest.into(), true);
+        }
         if read_record(&record, run).is_none() {
             run.facts.push(record);
         }

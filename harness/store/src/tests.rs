@@ -222,3 +222,12 @@ fn the_kind_of_a_scenario_is_inferred_only_for_older_results() {
         assert_eq!(read_result(&older).unwrap().scenario_kind, inferred, "{path}");
     }
 }
+
+#[test]
+fn an_excess_is_stored_in_the_message_of_its_assertion() {
+    let fact = Fact::AssertionFailed { name: "sum".into(), message: "7".into(), is_excess: true };
+    let mut run = Run { facts: vec![FactRecord { ns: 1, node: 0, fact }], ..Run::default() };
+    let text = result_json(&mut run);
+    assert!(text.contains("\"too many: 7\"") && !text.contains("is_excess"), "{text}");
+    assert_eq!(read_result(&text).unwrap().facts, run.facts);
+}

@@ -213,7 +213,7 @@ fn predicate_with(
                 text::counted(operations.len() as u64, "operations")
             )
         }
-        Fact::AssertionFailed { name, message } if crate::test_suite::has_failed(run, name) => {
+        Fact::AssertionFailed { name, message, .. } if crate::test_suite::has_failed(run, name) => {
             format!(
                 "{} the test {} ({})",
                 tense.of("fails", "failed"),
@@ -221,12 +221,13 @@ fn predicate_with(
                 text::clip(message, 200)
             )
         }
-        Fact::AssertionFailed { name, message } => {
+        Fact::AssertionFailed { name, message, is_excess } => {
+            let excess = if *is_excess { "too many: " } else { "" };
             format!(
                 "{} {}: {}",
                 tense.of("violates", "violated"),
                 text::label(name),
-                text::clip(message, 200)
+                text::clip(&format!("{excess}{message}"), 200)
             )
         }
         Fact::Appended { index, term, .. } => {

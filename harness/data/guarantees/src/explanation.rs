@@ -32,10 +32,7 @@ impl From<Wording> for Anomaly {
     }
 }
 
-/// Starts the message of a failed assertion that found too much. The stored fact has no field for that.
-pub const EXCESS_PREFIX: &str = "too many: ";
-
-/// The kind of such an assertion.
+/// The kind of a failed assertion that found too much.
 pub const ASSERTION_EXCESS: &str = "Assertion failed (too many)";
 const COUNTER_TOO_HIGH: &str = "Counter too high";
 const TOTAL_TOO_HIGH: &str = "Total too high";

@@ -207,6 +207,9 @@ pub enum Fact {
         name: SmolStr,
         /// The message of the panic.
         message: SmolStr,
+        /// Whether an invariant found too much of something. Too little is usually another bug.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_excess: bool,
     },
     /// A fact that a design defines.
     Custom {
@@ -264,6 +267,11 @@ pub fn place(position: u64) -> String {
 }
 
 impl Fact {
+    /// A failed assertion that is not known to be an excess.
+    pub fn assertion_failed(name: impl Into<SmolStr>, message: impl Into<SmolStr>) -> Self {
+        Self::AssertionFailed { name: name.into(), message: message.into(), is_excess: false }
+    }
+
     /// Whether the node started, stopped, paused, resumed or took a role.
     pub fn changes_status(&self) -> bool {
         matches!(

@@ -230,7 +230,7 @@ impl Rewrite for LogLine {
 /// Of the facts of real programs, only a failed assertion has their texts.
 impl Rewrite for Fact {
     fn rewrite(&mut self, change: Change<'_>) {
-        if let Self::AssertionFailed { name, message } = self {
+        if let Self::AssertionFailed { name, message, .. } = self {
             rewrite!(change: name, message);
         }
     }

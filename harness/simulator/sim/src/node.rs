@@ -916,7 +916,7 @@ impl<'a, M, T> Context<'a, M, T> {
     pub fn always(&mut self, name: &'static str, condition: bool) {
         if !condition {
             let message = place_in_source(Location::caller());
-            self.note(Fact::AssertionFailed { name: SmolStr::new_static(name), message });
+            self.note(Fact::assertion_failed(SmolStr::new_static(name), message));
         }
     }
 

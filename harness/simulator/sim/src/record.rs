@@ -481,9 +481,8 @@ mod tests {
     fn the_hash_covers_values_and_no_sentence() {
         assert_eq!(hash_of_fault("crash", "n1"), hash_of_fault("crash", "the node n1"));
         assert_ne!(hash_of_fault("crash", "n1"), hash_of_fault("pause", "n1"));
-        let failed = |name: &str, message: &str| {
-            digest_of_fact(&Fact::AssertionFailed { name: name.into(), message: message.into() })
-        };
+        let failed =
+            |name: &str, message: &str| digest_of_fact(&Fact::assertion_failed(name, message));
         assert_eq!(failed("panic", "at a.rs:1"), failed("panic", "at a.rs:2"));
         assert_ne!(failed("panic", ""), failed("sorted", ""));
     }

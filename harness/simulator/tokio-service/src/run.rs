@@ -439,7 +439,7 @@ fn add_panics(recording: &mut Recording, state: &mut State, context: &Context, n
             continue;
         }
         recording.trace_hash = Digest::of(&(recording.trace_hash, panic.ns, host as u64));
-        let fact = Fact::AssertionFailed { name: "panic".into(), message: panic.message.into() };
+        let fact = Fact::assertion_failed("panic", panic.message);
         let index = recording.facts.partition_point(|earlier| earlier.ns <= panic.ns);
         recording.facts.insert(index, FactRecord { ns: panic.ns, node: host as u16, fact });
     }

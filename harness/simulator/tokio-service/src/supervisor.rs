@@ -54,7 +54,7 @@ impl Supervisor {
             return state.observe(node, EventKind::Member(MemberEvent::Exited(exit)));
         };
         if !std::mem::replace(&mut process.has_failed, true) {
-            state.note(node, Fact::AssertionFailed { name: "start".into(), message });
+            state.note(node, Fact::assertion_failed("start", message));
         }
     }
 

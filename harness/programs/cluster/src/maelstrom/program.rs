@@ -181,7 +181,7 @@ impl Program {
                 self.hub.give_up_on(self.id);
             }
         }
-        cx.note(Fact::AssertionFailed { name: rule.into(), message: message.into() });
+        cx.note(Fact::assertion_failed(rule, message));
     }
 
     fn quoted(&self, line: &str) -> String {

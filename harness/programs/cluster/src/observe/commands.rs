@@ -38,10 +38,7 @@ pub(crate) fn inspect(
             let line = Excerpt::first_line(line, context).unwrap_or_default();
             shared.note(
                 member,
-                Fact::AssertionFailed {
-                    name,
-                    message: format!("`{function}` printed: {line}").into(),
-                },
+                Fact::assertion_failed(name, format!("`{function}` printed: {line}")),
             );
         }
     }

@@ -10,7 +10,6 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::Value as Json;
-use wrack_checkers::explanation::EXCESS_PREFIX;
 use wrack_history::duration::format;
 use wrack_history::event::{EventKind, Row, Sampled, Settling};
 use wrack_history::{Fact, SmolStr};
@@ -110,15 +109,15 @@ impl<'a> Sampler<'a> {
         let late = within_ns.map(|ns| format!(", {} after the clients had stopped", format(ns)));
         let masked = self.context.mask(found);
         let message = format!("{masked}{}", late.unwrap_or_default());
-        let fail = |prefix: &str| {
-            let message = format!("{prefix}{message}").into();
-            shared.note(member, Fact::AssertionFailed { name: name.clone(), message });
+        let fail = |is_excess| {
+            let (name, message) = (name.clone(), message.as_str().into());
+            shared.note(member, Fact::AssertionFailed { name, message, is_excess });
         };
         if self.directions != [Direction::TooMany].into() {
-            fail("");
+            fail(false);
         }
         if self.directions.contains(&Direction::TooMany) {
-            fail(EXCESS_PREFIX);
+            fail(true);
         }
         if let Some(mut row) = self.row.take() {
             // A trail shows the value that it follows.

@@ -129,6 +129,6 @@ impl AnyDriver<'_> {
         let message = format!(
             "by {at} {sender} sends {receiver} ever more messages of the kind `{kind}`, without more requests from clients"
         );
-        self.note(from, Fact::AssertionFailed { name: "storm".into(), message: message.into() });
+        self.note(from, Fact::assertion_failed("storm", message));
     }
 }

@@ -103,7 +103,7 @@ impl AnyDriver<'_> {
 
     fn design_panicked(&mut self, node: NodeId, message: &str) {
         self.nodes.effects().clear();
-        let fact = Fact::AssertionFailed { name: "panic".into(), message: message.into() };
+        let fact = Fact::assertion_failed("panic", message);
         self.note(node, fact);
         self.crash_node(node, CrashTail::default());
     }

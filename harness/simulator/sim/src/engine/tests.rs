@@ -389,7 +389,7 @@ fn a_failed_always_and_a_panic_of_a_design_are_facts_of_the_run() {
     let mut engine = Engine::new(config(1, 1), Box::new(|_, _| Faulty), &mut ());
     engine.run(10 * MS, &mut (), &mut ()).unwrap();
     let failed = engine.finish().facts.into_iter().filter_map(|record| match record.fact {
-        Fact::AssertionFailed { name, message } => Some((record.ns, name, message)),
+        Fact::AssertionFailed { name, message, .. } => Some((record.ns, name, message)),
         _ => None,
     });
     let failed: Vec<_> = failed.collect();
@@ -613,7 +613,7 @@ fn spent<N: Node>(mut engine: Engine<N>) -> Option<String> {
     let error = engine.run(u64::MAX, &mut (), &mut ()).unwrap_err().to_string();
     assert!(error.ends_with("caused by n1, n2"), "{error}");
     engine.finish().facts.into_iter().find_map(|record| match record.fact {
-        Fact::AssertionFailed { name, message } => Some(format!("{name}: {message}")),
+        Fact::AssertionFailed { name, message, .. } => Some(format!("{name}: {message}")),
         _ => None,
     })
 }

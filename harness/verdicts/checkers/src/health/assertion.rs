@@ -16,7 +16,7 @@ use wrack_history::extent::Census;
 use wrack_history::run::TEST_RUNNER;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, NodeIndex, SmolStr, duration};
 
-use crate::explanation::{ASSERTION_EXCESS, EXCESS_PREFIX, Wording};
+use crate::explanation::{ASSERTION_EXCESS, Wording};
 use crate::support::tally::KeepFirst;
 use crate::support::words::node;
 use crate::{ANOMALIES_MAX, EXCESSES, Guarantee, Invariant, Judge};
@@ -54,11 +54,10 @@ impl Invariant for Assertions {
     fn observe(&mut self, record: &FactRecord) {
         self.facts += 1;
         self.across_nodes.observe(record, &mut self.census);
-        let Fact::AssertionFailed { name, message } = &record.fact else { return };
+        let Fact::AssertionFailed { name, is_excess, .. } = &record.fact else { return };
         self.census.note_at(record.ns);
-        let is_excess = message.starts_with(EXCESS_PREFIX);
-        self.excesses += u64::from(is_excess);
-        let failure = (record.node, name.clone(), is_excess);
+        self.excesses += u64::from(*is_excess);
+        let failure = (record.node, name.clone(), *is_excess);
         if self.failed.len() < ANOMALIES_MAX && self.seen.insert(failure) {
             self.failed.push(record.clone());
         }
@@ -74,7 +73,7 @@ impl Invariant for Assertions {
         }
         self.across_nodes.judge(&mut judgement, nodes);
         for record in &self.failed {
-            let Fact::AssertionFailed { name, message } = &record.fact else {
+            let Fact::AssertionFailed { name, message, is_excess } = &record.fact else {
                 unreachable!("only failed assertions are kept");
             };
             let (node, at) = (node(nodes, record.node), duration::seconds(record.ns));
@@ -89,15 +88,12 @@ impl Invariant for Assertions {
                 ("panic", message) => {
                     Wording::new("Panic", format!("{node} panicked at {at}: {message}"))
                 }
-                (name, "") => Wording::new(
+                (name, "") if !is_excess => Wording::new(
                     "Assertion failed",
                     format!("\"{name}\" was false on {node} at {at}"),
                 ),
                 (name, message) => {
-                    let (kind, message) = match message.strip_prefix(EXCESS_PREFIX) {
-                        Some(rest) => (ASSERTION_EXCESS, rest),
-                        None => ("Assertion failed", message),
-                    };
+                    let kind = if *is_excess { ASSERTION_EXCESS } else { "Assertion failed" };
                     Wording::new(kind, format!("\"{name}\" was false on {node} at {at}: {message}"))
                 }
             };
@@ -117,7 +113,17 @@ mod tests {
     use crate::support::story::facts;
 
     fn failed(name: &str, message: &str) -> Fact {
-        Fact::AssertionFailed { name: name.into(), message: message.into() }
+        Fact::assertion_failed(name, message)
+    }
+
+    #[test]
+    fn only_the_fact_says_whether_a_failure_is_an_excess() {
+        let excess =
+            Fact::AssertionFailed { name: "sum".into(), message: "7".into(), is_excess: true };
+        let failures = facts([(0, 1, failed("pool", "too many: 9")), (0, 2, excess)]);
+        let judgement = GUARANTEE.on("register", "").facts(failures).judge();
+        let found = judgement.anomalies.iter().map(crate::explanation::is_excess);
+        assert_eq!(Vec::from_iter(found), [false, true]);
     }
 
     #[test]

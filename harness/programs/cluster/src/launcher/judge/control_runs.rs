@@ -250,7 +250,7 @@ fn first_failure(record: &Record) -> Option<(SmolStr, SmolStr)> {
 }
 
 fn failed_test(record: &FactRecord, names: &[SmolStr]) -> Option<(SmolStr, SmolStr)> {
-    let Fact::AssertionFailed { name, message } = &record.fact else { return None };
+    let Fact::AssertionFailed { name, message, .. } = &record.fact else { return None };
     (names.get(usize::from(record.node))? == TEST_RUNNER).then(|| (name.clone(), message.clone()))
 }
 

@@ -81,7 +81,7 @@ fn violation(text: &str, record: &Record) -> Option<FactRecord> {
     let (ns, node, line) = found.min_by_key(|(ns, ..)| *ns)?;
     let name = forbidden_assertion(&redactor.mask(text));
     let message = clipped(line.trim(), redactor);
-    let fact = Fact::AssertionFailed { name, message };
+    let fact = Fact::assertion_failed(name, message);
     Some(FactRecord { ns, node, fact })
 }
 

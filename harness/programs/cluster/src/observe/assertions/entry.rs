@@ -69,7 +69,7 @@ impl Entry {
             let details = String::from_iter(details.chars().take(DETAILS_CHARS_MAX));
             message += &format!(", with {details}{cut}");
         }
-        Some(Fact::AssertionFailed { name: mask(&self.message).into(), message: message.into() })
+        Some(Fact::assertion_failed(mask(&self.message), message))
     }
 
     /// `shop.py:12`. Some SDKs know the place only in a program that was instrumented.

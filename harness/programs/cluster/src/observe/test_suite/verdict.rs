@@ -90,11 +90,10 @@ pub(crate) fn record(
                 (failures.len() > 1).then(|| format!("; {} tests failed in all", failures.len()));
             // An anomaly finds its test by its time.
             for (ns, TestFailure { name, message, .. }) in (runs[first].ended_ns..).zip(&failures) {
-                let fact = Fact::AssertionFailed {
-                    name: name.clone(),
-                    message: format!("{message}{remark}{}", total.take().unwrap_or_default())
-                        .into(),
-                };
+                let fact = Fact::assertion_failed(
+                    name.clone(),
+                    format!("{message}{remark}{}", total.take().unwrap_or_default()),
+                );
                 shared.lock().fact(FactRecord { ns, node: host as u16, fact });
             }
             runs.last_mut().expect("a run has failed").run.failures = failures;
