@@ -800,6 +800,7 @@ fn hostile_cause() -> wrack_history::picture::CauseAccount {
         vec![CauseStep { text: HOSTILE.into(), frames: vec![HOSTILE.into()], anchors: vec![] }];
     CauseAccount {
         summary: HOSTILE.into(),
+        is_unexplained: false,
         steps,
         remarks: vec![HOSTILE.into()],
         documented_bug: Some(HOSTILE.into()),

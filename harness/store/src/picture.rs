@@ -96,8 +96,16 @@ impl From<Cause> for CauseKeys {
 
 impl From<CauseKeys> for Cause {
     fn from(CauseKeys { anomalies, text, faults }: CauseKeys) -> Self {
-        Self { anomalies, account: text.into(), faults, ..Self::default() }
+        mark_unexplained(Self { anomalies, account: text.into(), faults, ..Self::default() })
     }
+}
+
+/// Earlier releases said only in the summary that they had found no mechanism.
+pub(crate) fn mark_unexplained(mut cause: Cause) -> Cause {
+    let starts = ["Cause not found", "Wrack could not find the cause"];
+    cause.account.is_unexplained |=
+        starts.iter().any(|start| cause.account.summary.starts_with(start));
+    cause
 }
 
 fn mark_of_sync(&DiskSync { ns, node, has_failed }: &DiskSync) -> Mark {

@@ -24,7 +24,7 @@ use wrack_history::service_map::ServiceMap;
 use wrack_history::slo_terms::SloTerms;
 use wrack_history::{Picture, Run, ScenarioKind};
 
-use crate::picture::PictureKeys;
+use crate::picture::{PictureKeys, mark_unexplained};
 use crate::result::ResultKeys;
 
 /// The content of a file.
@@ -184,7 +184,7 @@ pub fn read_picture(text: &str) -> serde_json::Result<Picture> {
         logs: typed.logs,
         syncs: typed.syncs,
         objectives: typed.objectives,
-        why: typed.why.unwrap_or(picture.why),
+        why: typed.why.map_or(picture.why, |why| why.into_iter().map(mark_unexplained).collect()),
         cluster: typed.cluster,
         extents: typed.extents,
         ..picture

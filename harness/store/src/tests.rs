@@ -7,7 +7,7 @@ use wrack_history::fact::Reported;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, MemberSet, NodeEffect};
 use wrack_history::function::Access;
-use wrack_history::picture::{DiskSync, Mark, SpaceTime};
+use wrack_history::picture::{Cause, DiskSync, Mark, SpaceTime};
 use wrack_history::refusal::Refusal;
 use wrack_history::{Fact, FactRecord, Picture, Run, ScenarioKind, Settings};
 
@@ -230,4 +230,16 @@ fn an_excess_is_stored_in_the_message_of_its_assertion() {
     let text = result_json(&mut run);
     assert!(text.contains("\"too many: 7\"") && !text.contains("is_excess"), "{text}");
     assert_eq!(read_result(&text).unwrap().facts, run.facts);
+}
+
+#[test]
+fn an_older_cause_is_unexplained_if_its_summary_says_so() {
+    let summaries = ["Cause not found.", "Wrack could not find the cause.", "n3 served the read."];
+    let cause = |summary: &str| Cause { account: summary.to_owned().into(), ..Cause::default() };
+    let text = picture_json(&Picture { why: summaries.map(cause).into(), ..Picture::default() });
+    for text in [untyped(&text).to_string(), text] {
+        let why = read_picture(&text).unwrap().why;
+        let found = why.iter().map(|cause| cause.account.is_unexplained);
+        assert_eq!(Vec::from_iter(found), [true, true, false]);
+    }
 }

@@ -10,8 +10,6 @@ use crate::{asserted, fault, objective, summary, text, trail};
 
 /// How a summary begins if Wrack found no mechanism.
 pub const NOT_FOUND: &str = "Wrack could not find the cause";
-/// The same in results of earlier releases.
-const STORED_NOT_FOUND: &str = "Cause not found";
 const NOT_ANALYSED: &str = "Wrack has not analysed the cause of this anomaly.";
 /// What a remark says about a fault that an anomaly may need only by coincidence.
 pub const ONLY_TIMING: &str = "may only affect timing";
@@ -37,14 +35,11 @@ pub fn cause(run: &Run) -> Option<CauseAccount> {
         return Some(cause.account.clone());
     }
     let active = active_faults(run, first);
-    (!active.is_empty()).then(|| format!("{NOT_ANALYSED} {}.", untested(run, &active)).into())
-}
-
-/// Whether the summary names a mechanism.
-pub fn is_found(account: &CauseAccount) -> bool {
-    [NOT_FOUND, STORED_NOT_FOUND, NOT_ANALYSED]
-        .iter()
-        .all(|start| !account.summary.starts_with(start))
+    (!active.is_empty()).then(|| CauseAccount {
+        summary: format!("{NOT_ANALYSED} {}.", untested(run, &active)),
+        is_unexplained: true,
+        ..CauseAccount::default()
+    })
 }
 
 /// The cause of what the headline tells: the first anomaly, or else a missed objective.

@@ -88,6 +88,9 @@ pub enum Necessity {
 pub struct CauseAccount {
     /// The mechanism, in one plain sentence.
     pub summary: String,
+    /// Whether Wrack found no mechanism, so that the summary only says what is known.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unexplained: bool,
     /// What happened, in order of time.
     pub steps: Vec<CauseStep>,
     /// What reruns have shown, and what is not known.

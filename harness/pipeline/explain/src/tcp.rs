@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use wrack_history::mechanism::TcpBehaviour;
 use wrack_history::picture::Cause;
 use wrack_history::{Run, Verdict};
-use wrack_plain_text::{cause, tcp};
+use wrack_plain_text::tcp;
 use wrack_runner::{Case, RunRequest, result};
 
 use crate::rerun::Limit;
@@ -58,10 +58,11 @@ impl<'a> TcpReruns<'a> {
         let Some(needed) = self.needed(holds) else { return };
         let account = &mut cause.account;
         account.remarks.insert(0, tcp::guarantee_holds(needed));
-        if cause::is_found(account) {
-            account.remarks.insert(0, tcp::violation_needs(needed));
-        } else {
+        if account.is_unexplained {
             account.summary = tcp::violation_needs(needed);
+            account.is_unexplained = false;
+        } else {
+            account.remarks.insert(0, tcp::violation_needs(needed));
         }
     }
 

@@ -46,7 +46,7 @@ pub fn anomalies(run: &Run) -> Vec<String> {
 fn others(run: &Run, group: &[&Anomaly], same_cause: &str, alike: &str) -> Option<String> {
     let others = group.get(1..).filter(|others| !others.is_empty())?;
     let keys = summary::keys(run, group).map(|keys| format!("; {keys}")).unwrap_or_default();
-    let why = cause::of(run, group[0]).filter(|why| cause::is_found(&why.account));
+    let why = cause::of(run, group[0]).filter(|why| !why.account.is_unexplained);
     let how = if why.is_some() { format!("with {same_cause}") } else { alike.into() };
     // Checkers store only some anomalies, so this is not the number of violations.
     Some(format!("{} {how}{keys}", text::counted(others.len() as u64, "more examples")))

@@ -44,7 +44,7 @@ pub(super) fn of_failure(run: &Run) -> Document {
     if run.verdict == Verdict::Invalid {
         observations.retain(|(heading, _)| *heading != sections::LEFT_OUT);
     }
-    if account.as_ref().is_none_or(|account| !cause::is_found(account)) {
+    if account.as_ref().is_none_or(|account| account.is_unexplained) {
         observations.splice(..0, proof(run).map(|proof| ("proof", vec![proof.into()])));
     }
     screen.omitted.extend(observations.iter().map(|(heading, _)| *heading));

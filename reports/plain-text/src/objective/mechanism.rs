@@ -96,7 +96,7 @@ fn sentence(run: &Run, slo: &Slo, mechanism: &Mechanism, is_first: bool) -> Opti
             let counts = format!("This metric counts violations of {}.", text::name_of(code));
             let anomaly = run.anomalies().find(|anomaly| anomaly.code == *code);
             let account = anomaly.and_then(|anomaly| cause::of(run, anomaly)).map(|cause| &cause.account);
-            match account.filter(|account| cause::is_found(account)) {
+            match account.filter(|account| !account.is_unexplained) {
                 Some(account) => format!("{counts} {}", account.summary),
                 None => counts,
             }

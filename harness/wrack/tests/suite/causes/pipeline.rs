@@ -295,7 +295,7 @@ fn the_cause_in_a_design_of_a_user_names_a_node_and_highlights_no_step() {
     let found = cause_of("no_sync", CRASH);
     assert!(found.diagram.rows.iter().all(|row| row.tone != Tone::Mistake), "{:?}", found.diagram);
     let account = cause::in_lines(&found.account);
-    assert!(cause::is_found(&found.account), "{account}");
+    assert!(!found.account.is_unexplained, "{account}");
     assert!(account.contains("Look for the bug in relay:"), "{account}");
 }
 
@@ -305,7 +305,7 @@ fn a_crash_is_not_the_cause_of_a_loss_that_also_happens_without_it() {
     // The trace alone shows an order that was confirmed before its sync, and then a crash.
     check::<Pipeline>(&scenario(CRASH), "discards", "relay", finds!(Finding::NotDurable { .. }));
     let account = cause_of("discards", CRASH).account;
-    assert!(!cause::is_found(&account), "{}", cause::in_lines(&account));
+    assert!(account.is_unexplained, "{}", cause::in_lines(&account));
 }
 
 #[test]

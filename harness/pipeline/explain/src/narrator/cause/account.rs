@@ -31,6 +31,7 @@ pub(super) fn tell(context: &AnomalyContext<'_>, mut rule: Explanation, blame: &
     let (remarks, faults) = blame::remarks(context, blame, &context.mentioned(&rule.sentences));
     let trigger = trigger::sentence(context, blame, &faults, &rule.sentences);
     let account = CauseAccount {
+        is_unexplained: rule.summary.is_none(),
         summary: rule.summary.unwrap_or_else(|| not_found(context, &faults, rule.known, failed_ns))
             + ".",
         steps: in_order(rule.sentences.into_iter()),
