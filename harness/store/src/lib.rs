@@ -7,7 +7,7 @@
 //! | [`stored`] | its `result.json` and `picture.json`: the documented keys, and the typed data beside them |
 //! | `result`, `picture` | the documented keys of each file |
 //! | `facts` | events, and the data of a whole run, as custom facts |
-//! | `anomalies`, `notes`, `objectives`, [`doubts`] | anomalies, notes, SLO charts and doubts as earlier releases stored them |
+//! | `anomalies`, `margins`, `notes`, `objectives`, [`doubts`] | anomalies, bounds, notes, SLO charts and doubts as earlier releases stored them |
 //! | [`summary`] | the `summary.json` of `wrack run` |
 //! | [`sweep`] | the plan and the records of a sweep, and the union of its shards |
 //! | [`baseline`] | the baseline of the gate |
@@ -27,6 +27,7 @@ pub mod baseline;
 pub mod doubts;
 mod facts;
 mod file;
+mod margins;
 mod notes;
 mod objectives;
 mod picture;

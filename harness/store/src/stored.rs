@@ -132,7 +132,10 @@ fn with_service_map(json: String, map: Option<&ServiceMap>) -> String {
 /// Errors: where the text is no result.
 pub fn read_result(text: &str) -> serde_json::Result<Run> {
     let mut run = Run::from(serde_json::from_str::<ResultKeys>(text)?);
-    let Some(typed) = readable::<TypedResult>(text) else { return Ok(run) };
+    let Some(typed) = readable::<TypedResult>(text) else {
+        crate::margins::add_numbers(&mut run);
+        return Ok(run);
+    };
     if typed.faults.len() == run.faults.len() {
         for (fault, detail) in run.faults.iter_mut().zip(typed.faults) {
             fault.detail = detail;

@@ -14,7 +14,7 @@ use crate::graph::lanes::{Lane, Segment};
 use crate::graph::scale::{Quantity, Scale, signed};
 use crate::graph::series::Series;
 use crate::graph::{Graph, Swatch};
-use crate::{margin, text};
+use crate::text;
 
 const ROWS_MAX: usize = 130;
 /// Durations whose intervals hold the waits that began in them. Earlier releases stored lag this way, too.
@@ -30,7 +30,7 @@ pub(crate) fn over_time(
 ) -> Option<Graph> {
     let Measured { unit, higher_is_better, .. } = slo.measured?;
     let quantity = Quantity::from(unit);
-    let limit = signed(margin::limit_of(slo)?);
+    let limit = signed(slo.limit?);
     let is_beyond = |value: &i64| if higher_is_better { *value < limit } else { *value > limit };
     let points = points(curve);
     let scale = Scale::around(points.iter().filter_map(|(_, value)| *value), limit, unit);
@@ -59,7 +59,7 @@ pub(crate) fn bar(slo: &Slo) -> Option<Graph> {
     let Measured { number, unit, .. } = slo.measured?;
     let quantity = Quantity::from(unit);
     let value = signed(number);
-    let limit = signed(margin::limit_of(slo)?);
+    let limit = signed(slo.limit?);
     let scale = Scale::from_zero([value, limit], quantity);
     let axis = Axis::of_scale(String::new(), &scale);
     let mut graph = Graph::of_lanes(format!("{} against its SLO", slo.name), axis);

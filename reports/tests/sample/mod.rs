@@ -2,6 +2,7 @@
 
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::fault::ResolvedFault;
+use wrack_history::gate::Unit;
 use wrack_history::run::{Phases, Slo};
 use wrack_history::{
     Anomaly, Details, Fact, FactRecord, History, Judgement, Moment, Operation, Outcome, Run, Value,
@@ -224,6 +225,7 @@ fn judgements(operations: u64) -> Vec<Judgement> {
     stale.examine("reads", operations / 2);
     stale.bound = Some("5s".into());
     stale.observed = Some("0.112 s at most".into());
+    stale.compare(5 * SECOND, 112 * MILLISECOND, Unit::Ns);
     let mut phantom = Judgement::new("PHANTOM");
     phantom.examine("reads", operations / 2);
     vec![lin, raft, stale, phantom]
