@@ -11,7 +11,7 @@ pub(crate) mod sarif;
 use std::collections::BTreeMap;
 
 use wrack_history::account::Outcome;
-use wrack_history::gate::{Case, Class, Finding, Gate, Level};
+use wrack_history::gate::{Case, Class, Finding, Gate, Level, Problem};
 use wrack_plain_text::account;
 
 use crate::text;
@@ -76,23 +76,16 @@ fn heading(finding: &Finding) -> String {
         Class::Policy | Class::Baseline => return name.into(),
         Class::New | Class::Ongoing | Class::Resolved | Class::Rare => {}
     }
-    if let Some(metric) = slo_of(finding) {
-        return format!("{class} SLO failure ({metric})");
+    match Problem::named(name) {
+        Problem::Objective(metric) => format!("{class} SLO failure ({metric})"),
+        Problem::Missed(code) => {
+            format!("{class} failure to detect the {} violation", text::code_and_name(code))
+        }
+        Problem::Invalid => format!("{class} violation"),
+        Problem::Anomaly("baseline") => name.into(),
+        Problem::Anomaly("regression") => format!("{class} regression"),
+        Problem::Anomaly(_) => format!("{class} violation of {}", title(name)),
     }
-    if let Some(code) = name.strip_prefix("missed ") {
-        return format!("{class} failure to detect the {} violation", text::code_and_name(code));
-    }
-    match name {
-        "baseline" => name.into(),
-        "regression" => format!("{class} regression"),
-        "invalid" => format!("{class} violation"),
-        _ => format!("{class} violation of {}", title(name)),
-    }
-}
-
-/// The SLO that a finding is about.
-fn slo_of(finding: &Finding) -> Option<&str> {
-    finding.name.strip_prefix("slo ")
 }
 
 /// What the command of a finding does.

@@ -18,6 +18,7 @@ fn finding(level: Level, class: Class, text: &str) -> Finding {
         class,
         name: "LIN".into(),
         text: text.into(),
+        headline: None,
         seeds: 2,
         first_seed: Some(7),
         replay: Some("wrack run 'a|b.toml' --variant reference --seed 7".into()),

@@ -176,11 +176,6 @@ pub fn finding(anomaly: &Anomaly) -> String {
     format!("{}: {headline}", violation(&anomaly.code))
 }
 
-/// Whether a text, such as a finding of the gate, quotes the headline of this anomaly.
-pub fn is_quoted_in(anomaly: &Anomaly, text: &str) -> bool {
-    text.contains(&anomaly.headline())
-}
-
 /// The words that [`finding`] starts with: `Stale read`.
 pub fn kind(anomaly: &Anomaly) -> &str {
     anomaly.kind.as_deref().unwrap_or_else(|| violation(&anomaly.code))

@@ -1,12 +1,11 @@
 //! A gate's decision as text for a terminal.
 
-use wrack_history::gate::{Class, Finding, Gate, Level};
+use wrack_history::gate::{Class, Finding, Gate, Level, Problem};
 use wrack_plain_text::account;
 use wrack_plain_text::document::{Document, Line, Tone};
 
 use super::{
-    GateLocations, checks, command_word, finding_word, heading, place, result_word, sentence,
-    slo_of, total,
+    GateLocations, checks, command_word, finding_word, heading, place, result_word, sentence, total,
 };
 
 /// A gate's decision for a terminal: findings, the most severe first, then the accounts and a summary line.
@@ -40,7 +39,8 @@ pub fn text(gate: &Gate, locations: &GateLocations) -> Document {
 
 /// Whether a heading would only repeat the finding's text.
 fn is_self_explanatory(finding: &Finding) -> bool {
-    let is_new_slo = finding.class == Class::New && slo_of(finding).is_some();
+    let is_new_slo = finding.class == Class::New
+        && matches!(Problem::named(&finding.name), Problem::Objective(_));
     is_new_slo
         || finding.class == Class::Unknown
         || matches!(finding.name.as_str(), "baseline" | "SLOs")

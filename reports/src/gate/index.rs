@@ -1,13 +1,13 @@
 //! A gate's decision as the rows of an index page.
 
 use wrack_history::Run;
-use wrack_history::gate::{Case, Class, Finding, Gate, Level};
+use wrack_history::gate::{Case, Class, Finding, Gate, Level, Problem};
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::{account, objective};
 
-use super::{heading, sentence, slo_of};
+use super::{heading, sentence};
 use crate::index::{Index, IndexDetail, IndexRow};
-use crate::{cause, summary, text};
+use crate::{cause, text};
 
 /// The index of a gate. A row links to the stored run of its most important finding, if there is one.
 ///
@@ -51,17 +51,15 @@ fn row(case: &Case, has_baseline: bool, stored_run: &dyn Fn(&str) -> Option<Run>
     }
 }
 
-/// Why the SLO of a finding was missed, or what caused the anomaly that it quotes. In the search of a system, the text of a
+/// Why the SLO of a finding was missed, or what caused the anomaly that it reports. In the search of a system, the text of a
 /// finding already includes its cause.
 fn cause_of(finding: &Finding, run: &Run) -> Option<String> {
-    if let Some(name) = slo_of(finding) {
+    if let Problem::Objective(name) = Problem::named(&finding.name) {
         return objective::cause(run, run.slos.iter().position(|slo| slo.name == name)?);
     }
-    let mut alike =
-        run.anomalies().filter(|anomaly| finding.name.starts_with(anomaly.code.as_str()));
-    let anomaly = alike.find(|anomaly| summary::is_quoted_in(anomaly, &finding.text))?;
-    let cause = &cause::of(run, anomaly)?.account.summary;
-    (!finding.text.contains(cause.as_str())).then(|| cause.clone())
+    let headline = finding.headline.as_ref()?;
+    let anomaly = run.anomalies().find(|anomaly| anomaly.headline() == *headline)?;
+    Some(cause::of(run, anomaly)?.account.summary.clone())
 }
 
 /// Nondeterminism is always new, because it prevents a baseline from being written.

@@ -2,10 +2,13 @@
 //!
 //! `wrack gate` creates this data, reports show it, and `gate.json` contains it.
 
+mod problem;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::problem::Problem;
 use crate::account::{Account, Conclusion};
 
 /// The version of `gate.json`.
@@ -115,6 +118,9 @@ pub struct Finding {
     pub name: String,
     /// What is wrong, and why.
     pub text: String,
+    /// The headline of the anomaly that it reports, which identifies that anomaly in the stored run.
+    #[serde(skip)]
+    pub headline: Option<String>,
     /// Number of seeds that show it.
     pub seeds: u64,
     /// The first seed that shows it.

@@ -4,6 +4,8 @@
 
 use serde::{Deserialize, Deserializer};
 
+use crate::gate::Problem;
+
 /// Codes with the names that replaced them.
 const CODES: [(&str, &str); 10] = [
     ("M1", "write-success"),
@@ -28,7 +30,10 @@ pub fn by_name(text: &str) -> String {
 
 /// Does the same for the name of a gate's finding: `slo M5` becomes `slo duplicate-effects`.
 pub fn finding(text: &str) -> String {
-    text.strip_prefix("slo ").map_or_else(|| text.into(), |slo| format!("slo {}", by_name(slo)))
+    match Problem::named(text) {
+        Problem::Objective(slo) => Problem::Objective(&by_name(slo)).name(),
+        _ => text.into(),
+    }
 }
 
 /// The code that earlier releases used for the metric.

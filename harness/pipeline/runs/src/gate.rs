@@ -14,7 +14,6 @@ pub mod names;
 mod noise;
 mod observed;
 mod observer;
-mod problem;
 pub mod sources;
 
 pub use baseline::{Baseline, BaselineGroup};
@@ -25,4 +24,3 @@ pub use figures::METRICS;
 pub use meaning::Meaning;
 pub use observed::{Gap, Observed, Seen};
 pub use observer::Observer;
-pub use problem::Problem;

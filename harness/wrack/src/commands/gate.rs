@@ -13,14 +13,12 @@ use std::time::SystemTime;
 
 use chrono::{DateTime, Datelike, Utc};
 use parts::{Parts, Placed};
-use wrack_history::gate::Level;
+use wrack_history::gate::{Level, Problem};
 use wrack_history::sort::OrderBy;
 use wrack_history::{Catalogue as Names, Run, ScenarioKind, shell};
 use wrack_reports::GateLocations;
 use wrack_runner::{Case, Catalogue, Purpose, engines, result};
-use wrack_runs::gate::{
-    Baseline, Checks, Context, Known, METRICS, Observed, Observer, Problem, decide,
-};
+use wrack_runs::gate::{Baseline, Checks, Context, Known, METRICS, Observed, Observer, decide};
 use wrack_runs::gate::{names, sources};
 use wrack_runs::pipeline::{Executed, Plan, PlannedGroup};
 use wrack_scenario::{Date, Policy, read_policy};

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use wrack_history::gate::Measured;
+use wrack_history::gate::{Measured, Problem};
 
 use crate::gate::checks::Checks;
 use crate::gate::decide::Known;
 use crate::gate::meaning::Meaning;
 use crate::gate::observed::Observed;
-use crate::gate::problem::Problem;
 
 /// Findings and metrics of all groups at the time of writing. A group is a scenario with one variant.
 ///

@@ -10,7 +10,7 @@ pub(crate) mod tests;
 use std::cmp::Reverse;
 
 use wrack_history::account::Account;
-use wrack_history::gate::{Case, Class, Finding, GATE_FORMAT, Gate, Level};
+use wrack_history::gate::{Case, Class, Finding, GATE_FORMAT, Gate, Level, Problem};
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::text;
 use wrack_scenario::regression::Notice;
@@ -20,7 +20,6 @@ use self::growth::Recurrence;
 use self::metrics::Comparison;
 use crate::gate::baseline::{Baseline, BaselineGroup};
 use crate::gate::observed::{Gap, Observed, Seen};
-use crate::gate::problem::Problem;
 use crate::tally::Breach;
 
 /// A finding that is absent with a smaller probability than this counts as resolved.
@@ -323,7 +322,14 @@ fn problems(known: &Known<'_>, group: &Observed, baseline: Option<&BaselineGroup
         let seen = group.seen.get(&name).unwrap_or(&missed);
         let finding = finding(level, class, &name, seen, group);
         let change = growth.map(|growth| growth.text + ": ").unwrap_or_default();
-        Finding { text: format!("{change}{}{more}", finding.text), seeds: count, ..finding }
+        let headline =
+            matches!(Problem::named(&name), Problem::Anomaly(_)).then(|| seen.text.clone());
+        Finding {
+            text: format!("{change}{}{more}", finding.text),
+            headline,
+            seeds: count,
+            ..finding
+        }
     };
     let mut findings = Vec::from_iter(group.findings());
     findings.order_by(|(name, _)| {
@@ -488,6 +494,7 @@ fn plain(level: Level, class: Class, name: &str, text: &str) -> Finding {
         class,
         name: name.into(),
         text: text.into(),
+        headline: None,
         seeds: 0,
         first_seed: None,
         replay: None,

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use wrack_history::gameday::Standing;
-use wrack_history::gate::{Level, Unit};
+use wrack_history::gate::{Level, Problem, Unit};
 use wrack_history::run::Slo;
 use wrack_history::setting::percent_beside;
 use wrack_history::{Seed, Verdict};
 use wrack_scenario::regression::Notice;
 
 use crate::gate::figures::Figures;
-use crate::gate::{Context, Gap, Meaning, Observed, Problem, Seen};
+use crate::gate::{Context, Gap, Meaning, Observed, Seen};
 use crate::group::{Group, ObjectiveSummary};
 use crate::pipeline::PlannedGroup;
 use crate::tally::{PAIRED_SEEDS_MAX, RunRecord, Tally};

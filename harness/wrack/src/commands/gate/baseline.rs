@@ -58,6 +58,7 @@ pub fn offer_renewal(gate: &mut Gate, options: &cli::Gate, baseline: Option<&Bas
         class: Class::Baseline,
         name: "baseline".into(),
         text: "if the changes are intended, renew the baseline and commit it".into(),
+        headline: None,
         seeds: 0,
         first_seed: None,
         replay: Some(renewal(path, baseline)),

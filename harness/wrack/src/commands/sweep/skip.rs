@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use wrack_history::gate::Problem;
 use wrack_history::{Catalogue, SmolStr, shell};
 use wrack_runner::Case;
+use wrack_runs::gate::Baseline;
 use wrack_runs::gate::names;
-use wrack_runs::gate::{Baseline, Problem};
 use wrack_runs::tally::{KnownFinding, KnownFindings};
 use wrack_store::sweep::{PLAN, Stored};
 

@@ -1,12 +1,11 @@
 //! The account of a group in the gate. It decides the result, and the findings explain it.
 
 use wrack_history::account::{Account, Conclusion, Entry, Outcome, Subject, Waiver};
-use wrack_history::gate::{Class, Finding, Level};
+use wrack_history::gate::{Class, Finding, Level, Problem};
 use wrack_plain_text::text::name_of;
 
 use super::{UNKNOWN, plain};
 use crate::gate::observed::{Gap, Observed};
-use crate::gate::problem::Problem;
 use crate::group::Group;
 
 /// The entries of a group's runs, with a waiver on those that the policy allows.

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use wrack_history::account::{self, Entry, Subject};
 use wrack_history::duration::{MICROSECOND, MILLISECOND};
-use wrack_history::gate::{Class, Finding, Level, Measured, Unit};
+use wrack_history::gate::{Class, Finding, Level, Measured, Problem, Unit};
 use wrack_plain_text::text::metric_name;
 use wrack_scenario::{Policy, Tolerance, metric_of};
 
@@ -19,7 +19,6 @@ use crate::gate::baseline::BaselineGroup;
 use crate::gate::figures::{CALL_ERRORS, CALL_LATENCY, METRICS};
 use crate::gate::noise::{Change, Samples, median};
 use crate::gate::observed::Observed;
-use crate::gate::problem::Problem;
 use crate::tally::PAIRED_SEEDS_MAX;
 
 /// A metric that has the earlier definition of another one, and that one.

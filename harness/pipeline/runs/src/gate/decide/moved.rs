@@ -3,13 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use wrack_history::gate::{Class, Finding, Level};
+use wrack_history::gate::{Class, Finding, Level, Problem};
 use wrack_scenario::{Allowance, Policy};
 
 use super::{Known, allowance, plain};
 use crate::gate::baseline::{Baseline, BaselineGroup};
 use crate::gate::observed::Observed;
-use crate::gate::problem::Problem;
 use crate::tally::Breach;
 
 /// The revision of the engine from which an exit is named by its fatal error.
