@@ -153,9 +153,8 @@ impl Columns {
 
     /// Adds the unused fields to an error about something missing, because one of them may contain it.
     pub fn explain(&self, stop: Stop) -> Stop {
-        let Stop::Malformed { reason, suggestion: None, .. } = &stop else { return stop };
-        let is_missing = reason.contains(" has no ") || reason.ends_with("not nil");
-        match self.advice().filter(|_| is_missing) {
+        let Stop::Malformed { is_missing: true, suggestion: None, .. } = stop else { return stop };
+        match self.advice() {
             Some(advice) => stop.suggest(advice),
             None => stop,
         }

@@ -68,7 +68,15 @@ pub fn interpret(
     account.lacks_keys = kept.as_ref().is_some_and(|keys| keys.value == "none".into());
     for ((operation, function), place) in operations.iter_mut().zip(&functions).zip(&places) {
         account.watch(operation, (function, *place), |operation| {
-            canonical(operation, function).map_err(|why| columns.explain(Stop::at(*place, why)))?;
+            canonical(operation, function).map_err(|why| {
+                let needs_argument = !matches!(function.takes, Takes::Nothing);
+                let value = if needs_argument { &operation.argument } else { &operation.result };
+                if value.is_nil() {
+                    columns.explain(Stop::missing(*place, why))
+                } else {
+                    Stop::at(*place, why)
+                }
+            })?;
             failures.decide(operation, function, failed_cas);
             Ok(())
         })?;

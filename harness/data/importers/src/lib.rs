@@ -265,19 +265,24 @@ impl fmt::Display for Suggested<'_> {
 /// An [`ImportError`] without the name of the file.
 #[derive(Debug)]
 enum Stop {
-    Malformed { place: Place, reason: String, suggestion: Option<String> },
+    Malformed { place: Place, reason: String, suggestion: Option<String>, is_missing: bool },
     Io(io::Error),
 }
 
 impl Stop {
     fn at(place: Place, reason: impl Into<String>) -> Self {
-        Self::Malformed { place, reason: reason.into(), suggestion: None }
+        Self::Malformed { place, reason: reason.into(), suggestion: None, is_missing: false }
+    }
+
+    /// An operation lacks something, which a field without a meaning may contain.
+    fn missing(place: Place, reason: impl Into<String>) -> Self {
+        Self::Malformed { place, reason: reason.into(), suggestion: None, is_missing: true }
     }
 
     fn suggest(self, what: impl Into<String>) -> Self {
         match self {
-            Self::Malformed { place, reason, .. } => {
-                Self::Malformed { place, reason, suggestion: Some(what.into()) }
+            Self::Malformed { place, reason, is_missing, .. } => {
+                Self::Malformed { place, reason, suggestion: Some(what.into()), is_missing }
             }
             io => io,
         }
@@ -286,7 +291,7 @@ impl Stop {
     fn in_file(self, path: &str) -> ImportError {
         let path = path.to_owned();
         match self {
-            Self::Malformed { place: Place { line, column, .. }, reason, suggestion } => {
+            Self::Malformed { place: Place { line, column, .. }, reason, suggestion, .. } => {
                 let (column, reason) = (column.into(), plain(&reason));
                 let suggestion = suggestion.as_deref().map(plain);
                 ImportError::Malformed { path, line, column, reason, suggestion }

@@ -154,7 +154,7 @@ impl Recorder {
         self.number(place, &mut invoke.subject)?;
         let process = self.process(place, &invoke)?;
         if invoke.function.is_empty() && self.implied.is_none() {
-            return Err(Stop::at(place, NO_FUNCTION));
+            return Err(Stop::missing(place, NO_FUNCTION));
         }
         let times = [&invoke, complete.as_ref().unwrap_or(&invoke)];
         let times = times.map(|event| event.time.expect("a whole operation has times"));

@@ -67,7 +67,7 @@ impl Recorder {
                     );
                 }
                 match event.function.is_empty() && self.implied.is_none() {
-                    true => Err(Stop::at(place, NO_FUNCTION)),
+                    true => Err(Stop::missing(place, NO_FUNCTION)),
                     false => Ok(()),
                 }
             }

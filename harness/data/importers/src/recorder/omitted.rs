@@ -17,10 +17,10 @@ impl Recorder {
     pub(crate) fn says_everything(&self) -> Result<(), Stop> {
         let operations = &self.history.operations;
         if let Some(place) = self.without_function {
-            return Err(Stop::at(place, NO_FUNCTION));
+            return Err(Stop::missing(place, NO_FUNCTION));
         }
         match (self.places.first(), operations.first()) {
-            (Some(place), _) if self.unnamed > 0 => Err(Stop::at(*place, NO_PROCESS)),
+            (Some(place), _) if self.unnamed > 0 => Err(Stop::missing(*place, NO_PROCESS)),
             (_, Some(first)) if let Some(place) = self.completed_only => {
                 Err(self.has_no_beginning(place, first))
             }
@@ -72,7 +72,7 @@ impl Recorder {
         }
         match event.subject {
             Subject::Client(process) => Ok(process),
-            _ if self.implied.is_none() => Err(Stop::at(place, NO_PROCESS)),
+            _ if self.implied.is_none() => Err(Stop::missing(place, NO_PROCESS)),
             _ if event.kind == Kind::Invoke || !self.invoked => Ok(self.unnamed),
             _ => Ok(self.unnamed.saturating_sub(1)),
         }

@@ -36,7 +36,7 @@ pub fn add(record: &mut Record<'_>, recorder: &mut Recorder) -> Result<(), Stop>
         (Some(kind), true) => reader.event(Event { kind, ..event })?,
         (None, true) => {
             let reason = "this record has no type (invoke, ok, fail, info), but earlier ones have";
-            return Err(Stop::at(reader.record.place, reason));
+            return Err(Stop::missing(reader.record.place, reason));
         }
         (_, false) => reader.operation(event, kind)?,
     }
@@ -179,7 +179,7 @@ impl<'a> Reader<'_, 'a> {
     fn operation(&mut self, invoke: Event, kind: Option<Kind>) -> Result<(), Stop> {
         let (place, function) = (self.record.place, &invoke.function);
         let Some(call) = self.time(Field::Call)? else {
-            return Err(Stop::at(place, "this operation has no call time"));
+            return Err(Stop::missing(place, "this operation has no call time"));
         };
         let mut complete = self.time(Field::Return)?;
         let (said, error) = self.outcome(function, kind)?;
@@ -192,7 +192,7 @@ impl<'a> Reader<'_, 'a> {
         // A field of Go that was not set contains 0.
         complete.take_if(|time| kind == Kind::Info && time.number() == 0 && call.number() > 0);
         if complete.is_none() && said == Some(Said::Ok) {
-            return Err(Stop::at(place, "this operation ended ok, but has no return time"));
+            return Err(Stop::missing(place, "this operation ended ok, but has no return time"));
         }
         let (mut argument, is_single) = self.argument(function)?;
         let mut result = if kind == Kind::Ok { self.result(function)? } else { None };
