@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use wrack_guarantees::Code;
 use wrack_history::catalogue::{
     Catalogue, DesignInfo, ParameterInfo, ParameterKind, WorkloadInfo, defaults,
 };
@@ -174,12 +175,13 @@ fn mix<'a>(called: impl Iterator<Item = &'a (SmolStr, u32)>) -> Vec<(SmolStr, Ve
 /// are respected later, when the settings are known.
 fn base(design: &DesignInfo, workload: &str, catalogue: &Catalogue) -> String {
     let name = design.name;
-    let (faults, quiet) = match design.guarantees {
+    let promises = |wanted: Code| design.guarantees.iter().any(|code| *code == wanted);
+    let (faults, quiet) = match () {
         // A copy that is cut off for longer than the bound, by default 5 s, cannot keep it.
-        codes if codes.contains(&"STALE") => (4, 6),
+        () if promises(Code::Stale) => (4, 6),
         // Such a copy must refuse to answer, which shows only in a longer fault.
-        codes if codes.contains(&"TIER") || codes.contains(&"AUTHZ") => (15, 4),
-        _ => (6, 4),
+        () if promises(Code::Tier) || promises(Code::Authz) => (15, 4),
+        () => (6, 4),
     };
     let variants = design.variants.iter();
     let variants = variants.map(|variant| format!("[variants.{}]\n{EXPECTED}", variant.name));

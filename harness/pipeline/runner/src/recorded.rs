@@ -292,7 +292,7 @@ fn transactions(
             words,
         });
     }
-    if question.model == "list-append" && !beside.ignored.contains(&"LOST") {
+    if question.model == "list-append" && beside.ignored.iter().all(|code| *code != Code::Lost) {
         let lost = wrack_checkers::by_code("LOST").expect("it is in the catalogue");
         beside.report(Progress::Judging("LOST"));
         let lost =
@@ -320,7 +320,7 @@ fn taken_for_granted((guarantee, settings): &Asked) -> Option<Assumption> {
             "acknowledged",
             "a write that was acknowledged before another one began has the older version",
         ),
-        ("LOG", _) if settings.choice("begin").as_deref() != Some("first") => {
+        (code, _) if code == Code::Log && settings.choice("begin").as_deref() != Some("first") => {
             assumption("begin", "anywhere", "a consumer of a log can start at any entry")
         }
         _ => None,
@@ -329,10 +329,10 @@ fn taken_for_granted((guarantee, settings): &Asked) -> Option<Assumption> {
 
 /// RYW without MW permits a session to read its own earlier write, which few users expect.
 fn writes_in_any_order(judgements: &[Judgement]) -> Option<Assumption> {
-    let of = |code| judgements.iter().find(|judgement| judgement.code == code);
+    let of = |code: Code| judgements.iter().find(|judgement| judgement.code == code);
     let words = "a session's later write can have the older version, so read-your-writes alone \
                  permits write 1, write 2, read 1: add --guarantee monotonic-writes to exclude that";
-    (of("RYW")?.verdict == Verdict::Valid && of("MW").is_none()).then(|| Assumption {
+    (of(Code::Ryw)?.verdict == Verdict::Valid && of(Code::Mw).is_none()).then(|| Assumption {
         name: "own-writes",
         value: "any order".into(),
         words: words.into(),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use wrack_guarantees::Code;
 use wrack_history::gameday::Standing;
 use wrack_history::gate::{Level, Problem, Unit};
 use wrack_history::run::Slo;
@@ -220,8 +221,8 @@ fn unknown_finding<'a>(observed: &'a mut Observed, record: &RunRecord) -> &'a mu
         return observed.gaps.entry(Gap::ExactRun).or_default();
     }
     // Each guarantee with an unknown verdict is one doubt of the run.
-    let is_liveness =
-        record.doubts.len() == 1 && record.guarantees.get("LIVE") == Some(&Verdict::Unknown);
+    let liveness = record.guarantees.iter().find(|(code, _)| *code == Code::Live);
+    let is_liveness = record.doubts.len() == 1 && matches!(liveness, Some((_, Verdict::Unknown)));
     if is_liveness && observed.may_differ && !record.only_collapsed {
         return observed.gaps.entry(Gap::Stalled).or_default();
     }

@@ -1,6 +1,7 @@
 //! Measures a run that nobody plays, with the score of an exercise.
 
 use wrack_explain::picture::observation;
+use wrack_guarantees::Code;
 use wrack_history::monitoring::Observation;
 use wrack_history::served::{Ending, longest_recovery, time_without_service};
 use wrack_history::{Run, Verdict};
@@ -81,7 +82,7 @@ fn recovery(run: &Run) -> Figure {
             Figure::new(text::short_duration(recovery.took_ns), recovery.to_string())
         }
     };
-    match run.anomalies().any(|anomaly| anomaly.code == "LIVE") && recovery.is_over() {
+    match run.anomalies().any(|anomaly| anomaly.code == Code::Live) && recovery.is_over() {
         true => Figure::new("incomplete", format!("liveness is violated; {recovery}")),
         false => figure,
     }

@@ -91,7 +91,10 @@ impl Fitting<'_> {
         self.system.client.watched().is_some_and(|(_, name)| self.scenario.workload.name == name)
     }
 
-    fn is_named(&self, code: &str) -> bool {
+    fn is_named<C>(&self, code: C) -> bool
+    where
+        SmolStr: PartialEq<C>,
+    {
         self.scenario.guarantees.iter().any(|promise| promise.code == code)
     }
 
@@ -184,7 +187,7 @@ impl Fitting<'_> {
         if self.applies("QUEUE")
             && !self.system.has(ACKNOWLEDGE)
             && !is_only_watched
-            && !self.is_named("QUEUE")
+            && !self.is_named(Code::Queue)
         {
             self.left_out.add(format!(
                 "lost messages: without `{ACKNOWLEDGE}`, queue-delivery demands at-most-once, \
@@ -192,7 +195,10 @@ impl Fitting<'_> {
             ));
             bounds.push(("QUEUE", "delivery", Setting::Choice("at-most-once".into())));
         }
-        if self.works_late() && !self.is_named("SUM") && promises.contains(&"SUM".into()) {
+        if self.works_late()
+            && !self.is_named(Code::Sum)
+            && promises.iter().any(|code| code == Code::Sum)
+        {
             self.left_out.add(
                 "counter-bounds for reads before the final ones: with `settles_within`, changes may be late",
             );
@@ -236,7 +242,10 @@ impl Fitting<'_> {
         }
         let usual = promised(self.model(), &functions).iter().filter_map(fitting);
         let mut usual = Vec::from_iter(usual.map(SmolStr::new_static));
-        if self.works_late() && !self.is_named("LIN") && usual.contains(&"LIN".into()) {
+        if self.works_late()
+            && !self.is_named(Code::Lin)
+            && usual.iter().any(|code| code == Code::Lin)
+        {
             usual.retain(|code| code != Code::Lin);
             self.left_out.add(
                 "linearizable: with `settles_within`, changes may be late; name it in `promises` \
