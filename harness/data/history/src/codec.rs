@@ -201,13 +201,8 @@ pub struct Writer<W: Write> {
 }
 
 impl<W: Write> Writer<W> {
-    /// Starts a history with its first line.
-    pub fn new(to: W) -> io::Result<Self> {
-        Self::with_truth(to, None)
-    }
-
     /// Starts a history whose first line contains its `truth`.
-    pub(crate) fn with_truth(mut to: W, truth: Option<Truth>) -> io::Result<Self> {
+    fn new(mut to: W, truth: Option<Truth>) -> io::Result<Self> {
         line(&mut to, &Header { format: FORMAT.into(), version: VERSION, truth })?;
         Ok(Self { to, operations: 0, buffer: Vec::new() })
     }
@@ -294,7 +289,7 @@ pub fn write_with_truth(history: &History, truth: Truth, mut to: impl Write) -> 
 
 /// Not generic, so that it is optimised even if its caller is not.
 fn write_all(history: &History, truth: Option<Truth>, to: &mut dyn Write) -> io::Result<()> {
-    let mut writer = Writer::with_truth(to, truth)?;
+    let mut writer = Writer::new(to, truth)?;
     let mut faults = Vec::from_iter(&history.nemesis);
     faults.sort_unstable_by_key(|event| event.at.index);
     let mut faults = faults.into_iter().peekable();
@@ -388,11 +383,6 @@ impl<R: BufRead> Reader<R> {
     /// Whether the time has never decreased from one event to the next.
     pub fn is_in_order(&self) -> bool {
         self.is_in_order
-    }
-
-    /// The `truth` in the first line.
-    pub fn truth(&self) -> Option<&Truth> {
-        self.truth.as_ref()
     }
 
     /// Number of pending operations. At the end of the input, these never completed.

@@ -34,17 +34,6 @@ pub enum Level {
 }
 
 impl Level {
-    /// The value in `gate.json`.
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Note => "note",
-            Self::Warning => "warning",
-            Self::Unknown => "unknown",
-            Self::Regression => "regression",
-            Self::Failure => "failure",
-        }
-    }
-
     /// Whether the gate passes at this level.
     pub fn passes(self) -> bool {
         self <= Self::Warning

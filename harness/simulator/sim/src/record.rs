@@ -92,9 +92,6 @@ pub struct Recorder {
     faults: Vec<FaultEffect>,
     index: u64,
     open: u64,
-    /// Time during which at least one operation was open, up to `open_since`.
-    open_ns: u64,
-    open_since: u64,
     monitor: Option<Box<Monitor>>,
 }
 
@@ -152,9 +149,6 @@ impl Recorder {
     /// If an operation with the same id was invoked before.
     #[inline]
     pub fn invoke(&mut self, mut operation: Operation, ns: u64) {
-        if self.open == 0 {
-            self.open_since = ns;
-        }
         self.open += 1;
         operation.invoke = self.moment(ns);
         let id = operation.id as usize;
@@ -173,9 +167,6 @@ impl Recorder {
     pub fn complete(&mut self, completed: Completed, ns: u64) {
         let at = self.moment(ns);
         self.open -= 1;
-        if self.open == 0 {
-            self.open_ns += ns - self.open_since;
-        }
         let place = self.places[completed.operation as usize];
         let operation = &mut self.history.operations[place as usize];
         assert_eq!(operation.complete, Moment::NEVER, "an operation completes once");
@@ -260,11 +251,6 @@ impl Recorder {
             EventContent::Fault(Box::new(event.clone()))
         });
         self.history.nemesis.push(event);
-    }
-
-    /// Total time so far during which at least one operation was open, in nanoseconds.
-    pub fn open_ns(&self, now: u64) -> u64 {
-        self.open_ns + if self.open > 0 { now - self.open_since } else { 0 }
     }
 
     /// Number of messages sent so far.

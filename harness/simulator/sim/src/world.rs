@@ -13,7 +13,6 @@ use crate::disk::{CrashTail, Damage};
 use crate::engine::WorkerReading;
 use crate::network::{FaultHandle, LinkRule, RuleId};
 use crate::node::{Control, NodeId};
-use crate::record::FaultEffect;
 
 /// What a triggered failpoint does.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -139,8 +138,6 @@ impl TailChance {
 pub trait World {
     /// True time, in nanoseconds since the run began.
     fn now_ns(&self) -> u64;
-    /// The seed of the run.
-    fn seed(&self) -> u64;
     /// Names of the servers, followed by those of the clients.
     fn names(&self) -> &[SmolStr];
     /// Number of servers.
@@ -153,8 +150,6 @@ pub trait World {
     }
     /// The role that the node claimed last since it booted, with its epoch.
     fn role(&self, node: NodeId) -> Option<(SmolStr, u64)>;
-    /// Total time so far during which an operation was open, in nanoseconds.
-    fn open_ns(&self) -> u64;
 
     /// Descriptions of work that operations of clients have left to do, and that still makes
     /// progress. This includes messages, syncs and retries that they caused, and operations that a
@@ -174,8 +169,6 @@ pub trait World {
     fn open_fault(&mut self) -> FaultHandle;
     /// Counts effects of a fault.
     fn touch(&mut self, fault: FaultHandle, count: u64);
-    /// The effects of the fault so far.
-    fn effect(&self, fault: FaultHandle) -> FaultEffect;
     /// Adds an action of the nemesis to the history.
     fn record(&mut self, event: NemesisEvent);
 

@@ -5,7 +5,6 @@ use wrack_history::trace::EventContent;
 use wrack_history::{Fact, SmolStr, TraceKind};
 use wrack_sim::driver::Doubt;
 use wrack_sim::network::{FaultHandle, LinkRule, Messages, RuleId};
-use wrack_sim::record::FaultEffect;
 use wrack_sim::world::{ClockUse, DiskFault, TailChance};
 use wrack_sim::{Control, NodeId, World};
 
@@ -47,10 +46,6 @@ impl World for Hosts {
         self.state.now_ns
     }
 
-    fn seed(&self) -> u64 {
-        self.state.seed
-    }
-
     fn names(&self) -> &[SmolStr] {
         &self.state.names
     }
@@ -65,10 +60,6 @@ impl World for Hosts {
 
     fn role(&self, node: NodeId) -> Option<(SmolStr, u64)> {
         self.state.members[node.index()].role.clone()
-    }
-
-    fn open_ns(&self) -> u64 {
-        self.state.recorder.open_ns(self.state.now_ns)
     }
 
     fn under_way(&mut self) -> Vec<String> {
@@ -92,10 +83,6 @@ impl World for Hosts {
 
     fn touch(&mut self, fault: FaultHandle, count: u64) {
         self.state.touch([fault], count);
-    }
-
-    fn effect(&self, fault: FaultHandle) -> FaultEffect {
-        self.state.recorder.effect(fault)
     }
 
     fn record(&mut self, event: NemesisEvent) {

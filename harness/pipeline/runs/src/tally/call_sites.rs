@@ -71,11 +71,6 @@ impl SweepCallSites {
         self.0.is_empty()
     }
 
-    /// Their ids, as a failpoint names them after `place:`.
-    pub fn ids(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
-    }
-
     /// A line with their numbers, and then one for each: first those that no fault has hit, and of
     /// these the rarest syncs. Empty if there are none.
     pub fn lines(&self) -> Vec<String> {

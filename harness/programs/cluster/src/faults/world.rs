@@ -15,7 +15,6 @@ use wrack_sim::chance::{Digest, Purpose, Stream};
 use wrack_sim::disk::Damage;
 use wrack_sim::driver::Doubt;
 use wrack_sim::network::{FaultHandle, LinkRule, RuleId};
-use wrack_sim::record::FaultEffect;
 use wrack_sim::world::{ClockUse, DiskFault, DiskTrouble, Impact, TailChance, Trap, World};
 use wrack_sim::{Control, NodeId};
 use wrack_virtual_time::Request;
@@ -134,10 +133,6 @@ impl World for Testbed {
         self.shared.now_ns()
     }
 
-    fn seed(&self) -> u64 {
-        self.seed
-    }
-
     fn names(&self) -> &[SmolStr] {
         // The final readers are not clients of the workload.
         let tests = usize::from(self.context.system.has_tests_as_only_peer());
@@ -161,10 +156,6 @@ impl World for Testbed {
         Some((ROLES[usize::from(leads)].into(), epoch))
     }
 
-    fn open_ns(&self) -> u64 {
-        self.shared.record(|recorder, now| recorder.open_ns(now))
-    }
-
     fn cannot(&mut self, fault: &str) {
         let why = format!("a running system does not support this fault: {fault}");
         self.doubts.insert(Doubt::Unsupported(why));
@@ -176,10 +167,6 @@ impl World for Testbed {
 
     fn touch(&mut self, fault: FaultHandle, count: u64) {
         self.shared.record(|recorder, now| recorder.touch(fault, count, now));
-    }
-
-    fn effect(&self, fault: FaultHandle) -> FaultEffect {
-        self.shared.lock().effect(fault)
     }
 
     fn record(&mut self, event: NemesisEvent) {

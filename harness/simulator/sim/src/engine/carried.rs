@@ -218,11 +218,6 @@ impl<N: Node, C: Controller, O: Observer> Carried<N, C, O> {
         carried
     }
 
-    /// Sets the maximum number of events, counted from now on.
-    pub fn allow_events(&mut self, events_max: u64) {
-        self.engine.allow_events(events_max);
-    }
-
     /// The engine, to change its settings.
     pub fn engine(&mut self) -> &mut Engine<N> {
         &mut self.engine

@@ -9,7 +9,6 @@ use super::{NodeId, WorkerReading};
 use crate::disk::Damage;
 use crate::network::{FaultHandle, LinkRule, RuleId};
 use crate::node::Control;
-use crate::record::FaultEffect;
 use crate::world::{ClockUse, DiskFault, DiskTrouble, TailChance, Trap, World};
 
 /// Lends the engine to a controller.
@@ -31,10 +30,6 @@ impl World for Outside<'_, '_> {
         self.driver.state.now
     }
 
-    fn seed(&self) -> u64 {
-        self.driver.state.seed
-    }
-
     fn names(&self) -> &[SmolStr] {
         &self.driver.state.names
     }
@@ -51,10 +46,6 @@ impl World for Outside<'_, '_> {
         self.driver.state.members[node.index()].role.clone()
     }
 
-    fn open_ns(&self) -> u64 {
-        self.driver.state.record.open_ns(self.driver.state.now)
-    }
-
     fn under_way(&mut self) -> Vec<String> {
         self.driver.under_way()
     }
@@ -65,10 +56,6 @@ impl World for Outside<'_, '_> {
 
     fn touch(&mut self, fault: FaultHandle, count: u64) {
         self.driver.state.record.touch(fault, count, self.driver.state.now);
-    }
-
-    fn effect(&self, fault: FaultHandle) -> FaultEffect {
-        self.driver.state.record.effect(fault)
     }
 
     fn record(&mut self, event: NemesisEvent) {

@@ -24,13 +24,6 @@ pub struct Write {
     pub value: Value,
 }
 
-impl LwwRegister {
-    /// The write with the greatest timestamp so far.
-    pub fn write(&self) -> Option<&Write> {
-        self.0.as_ref()
-    }
-}
-
 impl Replicated for LwwRegister {
     /// The value to write.
     type Command = Value;
