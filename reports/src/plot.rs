@@ -58,19 +58,6 @@ impl Canvas<'_> {
     }
 }
 
-/// Sorts spans of time, and merges those that are at most `gap_ns` apart.
-pub(crate) fn merged(mut spans: Vec<(u64, u64)>, gap_ns: u64) -> Vec<(u64, u64)> {
-    spans.sort_unstable();
-    let mut merged: Vec<(u64, u64)> = Vec::new();
-    for (from, to) in spans {
-        match merged.last_mut() {
-            Some((_, end)) if from.saturating_sub(*end) <= gap_ns => *end = to.max(*end),
-            _ => merged.push((from, to)),
-        }
-    }
-    merged
-}
-
 /// The distance between ticks: 1, 2 or 5 times a power of ten, with at most `count_max` ticks up to `max`.
 pub(crate) fn round_step(max: u64, count_max: u64) -> u64 {
     let mut power = 1u64;

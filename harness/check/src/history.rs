@@ -88,11 +88,8 @@ impl History {
             key,
             function: function.into(),
             argument,
-            result: Value::Nil,
-            outcome: Outcome::Info,
             invoke,
-            complete: Moment::NEVER,
-            details: None,
+            ..Operation::default()
         });
         Call { history: self.clone(), index }
     }

@@ -91,6 +91,6 @@ pub fn result(operation: &Operation) -> String {
 
 /// The error of an operation in parentheses, after a space; empty if it has none.
 pub(crate) fn error_suffix(operation: &Operation) -> String {
-    let error = operation.details.as_ref().and_then(|details| details.error.as_deref());
+    let error = operation.error();
     error.map(|error| format!(" ({error})")).unwrap_or_default()
 }

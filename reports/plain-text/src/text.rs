@@ -6,6 +6,7 @@ use wrack_history::fault::NO_EFFECT;
 use wrack_history::gameday::Sign;
 use wrack_history::gate::Unit;
 pub use wrack_history::setting::{percent_beside, rounded_percent as percent};
+pub use wrack_history::words::clip;
 use wrack_history::{NodeIndex, Operation, Outcome, Run, setting};
 
 /// The default variant, and the only one of a running system.
@@ -124,14 +125,6 @@ pub fn moment(ns: u64) -> String {
 /// Writes a span of time: `5.000 s to 12.000 s`.
 pub fn span(from_ns: u64, to_ns: u64) -> String {
     format!("{} to {}", moment(from_ns), moment(to_ns))
-}
-
-/// Cuts a text after `chars_max` characters and marks the cut with `…`.
-pub fn clip(text: &str, chars_max: usize) -> String {
-    match text.char_indices().nth(chars_max) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
 }
 
 /// Clips a label or name.
@@ -254,7 +247,7 @@ pub fn code_and_name(code: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Moment, Value};
+    use wrack_history::Value;
 
     use super::*;
 
@@ -296,17 +289,11 @@ mod tests {
         let part = |name: &str, key: i64, value| Value::list([name.into(), key.into(), value]);
         let long = Value::list((0..40).map(Value::Integer));
         let mut one = Operation {
-            id: 0,
-            process: 0,
-            session: 0,
-            key: "".into(),
             function: "txn".into(),
             argument: Value::list([part("append", 255, 8.into()), part("r", 3, Value::Nil)]),
             result: Value::list([part("append", 255, 8.into()), part("r", 3, long)]),
             outcome: Outcome::Ok,
-            invoke: Moment::NEVER,
-            complete: Moment::NEVER,
-            details: None,
+            ..Operation::default()
         };
         let read = "T0 (append 8 to key 255, read key 3 = [… 38, 39]) → ok";
         assert_eq!(operation(&one, true), read);

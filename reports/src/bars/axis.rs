@@ -1,9 +1,10 @@
 //! A time axis that leaves out long gaps in which no operation begins or ends.
 
 use wrack_history::duration::{MICROSECOND, MILLISECOND, SECOND};
+use wrack_history::spans::merged;
 use wrack_history::{Moment, Operation};
 
-use crate::plot::{merged, round_step};
+use crate::plot::round_step;
 
 /// A gap is cut out if it is longer than this multiple of the total duration of the operations.
 const GAP_FACTOR: u64 = 2;

@@ -168,7 +168,7 @@ impl<'a> TraceReader<'a> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Operation, Outcome, Run, Trace, TraceEvent, TraceKind, Value};
+    use wrack_history::{Operation, Outcome, Run, Trace, TraceEvent, TraceKind};
 
     use super::{Cause, Messages, TracedMessage};
 
@@ -183,16 +183,12 @@ mod tests {
         let moment = wrack_history::Moment { index: id, ns: 0 };
         Operation {
             id,
-            process: 0,
-            session: 0,
             key: "k".into(),
             function: "read".into(),
-            argument: Value::Nil,
-            result: Value::Nil,
             outcome: Outcome::Ok,
             invoke: moment,
             complete: moment,
-            details: None,
+            ..Operation::default()
         }
     }
 

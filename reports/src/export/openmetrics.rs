@@ -15,6 +15,7 @@ use wrack_history::action::{FIRST_ID, is_action};
 use wrack_history::fault::ResolvedFault;
 use wrack_history::gate::Unit;
 use wrack_history::served::{Due, due};
+use wrack_history::words;
 use wrack_history::{Fact, FactRecord, Outcome, Run, SmolStr, Verdict};
 
 use super::clients::Clients;
@@ -408,15 +409,10 @@ fn seconds(ns: u64) -> String {
     decimal(ns, 9)
 }
 
-/// Formats a fixed-point number without trailing zeros.
+/// Formats a fixed-point number with at least one decimal.
 fn decimal(number: u64, decimals: u32) -> String {
-    let scale = 10u64.pow(decimals);
-    let (whole, rest) = (number / scale, number % scale);
-    let fraction = format!("{rest:0width$}", width = decimals as usize);
-    match fraction.trim_end_matches('0') {
-        "" => format!("{whole}.0"),
-        fraction => format!("{whole}.{fraction}"),
-    }
+    let text = words::decimal(number, decimals);
+    if text.contains('.') { text } else { text + ".0" }
 }
 
 /// `F1` for the first fault of a file, and `A1` for its first action.

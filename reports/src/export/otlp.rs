@@ -277,8 +277,7 @@ fn operation_words(
 
 /// The outcome of an `info` is unknown, so its status stays unset.
 fn status(operation: &Operation) -> Status {
-    let error = operation.details.as_ref().and_then(|details| details.error.as_ref());
-    let message = error.map(ToString::to_string).unwrap_or_default();
+    let message = operation.error().unwrap_or_default().to_owned();
     let code = match operation.outcome {
         Outcome::Ok => status_code::OK,
         Outcome::Fail => status_code::ERROR,

@@ -74,7 +74,7 @@ fn about(run: &Run) -> Slice {
 fn operation(run: &Run, clients: &Clients<'_>, operation: &Operation) -> Slice {
     let servers = run.nodes.len().saturating_sub(run.clients as usize);
     let is_open = operation.complete == Moment::NEVER;
-    let error = operation.details.as_ref().and_then(|details| details.error.as_deref());
+    let error = operation.error();
     let slice = Slice {
         node: NodeIndex::try_from(servers + operation.client(run.clients) as usize).ok(),
         end_ns: Some(if is_open { run.phases.end_ns } else { operation.complete.ns }),

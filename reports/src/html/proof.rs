@@ -90,7 +90,7 @@ fn note(named: usize, shown: usize) -> String {
 }
 
 fn row<'a>(run: &Run, operation: &'a Operation) -> Row<'a> {
-    let error = operation.details.as_ref().and_then(|details| details.error.as_deref());
+    let error = operation.error();
     Row {
         id: operation.id,
         process: match text::client(run, operation) {

@@ -144,23 +144,19 @@ pub fn ending(value: &Value, elements_max: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Moment, Outcome};
+    use wrack_history::Outcome;
 
     use super::*;
 
     fn operation(function: &str, key: &str, argument: Value, result: Value) -> Operation {
         Operation {
             id: 15,
-            process: 0,
-            session: 0,
             key: key.into(),
             function: function.into(),
             argument,
             result,
             outcome: Outcome::Ok,
-            invoke: Moment::NEVER,
-            complete: Moment::NEVER,
-            details: None,
+            ..Operation::default()
         }
     }
 

@@ -44,7 +44,7 @@ pub fn measurable(history: &History) -> impl Fn(&Operation) -> bool {
 
 /// Whether the client tried the operation. One that it skipped says nothing about the service.
 pub fn was_tried(operation: &Operation) -> bool {
-    error(operation) != Some(NOTHING_TO_COMPARE)
+    operation.error() != Some(NOTHING_TO_COMPARE)
 }
 
 /// Whether the service processed the request and gave a definite answer, which may be "no".
@@ -54,7 +54,7 @@ pub fn is_served(operation: &Operation) -> bool {
     operation.complete != Moment::NEVER
         && (operation.is_ok()
             || has_code(operation, MISMATCH)
-            || matches!(error(operation), Some(DECLINED_ON_RETRY | DECLINED_AFTER_SILENCE)))
+            || matches!(operation.error(), Some(DECLINED_ON_RETRY | DECLINED_AFTER_SILENCE)))
 }
 
 /// Whether the client stopped waiting, so that the response time is unknown.
@@ -62,16 +62,12 @@ pub fn is_given_up(operation: &Operation) -> bool {
     if operation.complete == Moment::NEVER {
         return true;
     }
-    let Some(error) = error(operation) else { return operation.is_info() };
+    let Some(error) = operation.error() else { return operation.is_info() };
     // An operation with several steps adds a remark after the code, and database clients put the host before it.
     let code = error.split_once(',').map_or(error, |(code, _)| code);
     matches!(code, TIMEOUT | CALL_TIMEOUT) || code.ends_with(CONNECT_TIMEOUT)
 }
 
 fn has_code(operation: &Operation, code: &str) -> bool {
-    !operation.is_ok() && error(operation).is_some_and(|error| error.starts_with(code))
-}
-
-fn error(operation: &Operation) -> Option<&str> {
-    operation.details.as_ref()?.error.as_deref()
+    !operation.is_ok() && operation.error().is_some_and(|error| error.starts_with(code))
 }

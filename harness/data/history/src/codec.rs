@@ -664,11 +664,8 @@ mod tests {
                         key: "k".into(),
                         function: "cas".into(),
                         argument: Value::pair(value.into(), Value::Nil),
-                        result: Value::Nil,
-                        outcome: Outcome::Info,
                         invoke: at,
-                        complete: Moment::NEVER,
-                        details: None,
+                        ..Operation::default()
                     });
                     continue;
                 };

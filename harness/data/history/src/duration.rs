@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use crate::words::decimal;
+
 /// Nanoseconds in a microsecond.
 pub const MICROSECOND: u64 = 1_000;
 /// Nanoseconds in a millisecond.
@@ -106,13 +108,7 @@ pub fn in_largest_unit(ns: u64) -> (String, &'static str) {
         MICROSECOND..MILLISECOND => ("us", MICROSECOND),
         MILLISECOND..SECOND => ("ms", MILLISECOND),
     };
-    let (whole, rest) = (ns / scale, ns % scale);
-    if rest == 0 {
-        return (whole.to_string(), unit);
-    }
-    let digits = scale.ilog10() as usize;
-    let fraction = format!("{rest:0digits$}");
-    (format!("{whole}.{}", fraction.trim_end_matches('0')), unit)
+    (decimal(ns, scale.ilog10()), unit)
 }
 
 /// Writes a duration for people, rounded: `1.23 ms`, `18 ms`, `29.5 s`, `10 min`.

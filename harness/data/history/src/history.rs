@@ -102,22 +102,9 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::Value;
 
     fn operation(id: u64) -> Operation {
-        Operation {
-            id,
-            process: 0,
-            session: 0,
-            key: SmolStr::default(),
-            function: "read".into(),
-            argument: Value::Nil,
-            result: Value::Nil,
-            outcome: Outcome::Info,
-            invoke: Moment::NEVER,
-            complete: Moment::NEVER,
-            details: None,
-        }
+        Operation { id, function: "read".into(), ..Operation::default() }
     }
 
     proptest! {

@@ -62,6 +62,7 @@ pub mod shell;
 pub mod slice;
 pub mod slo_terms;
 pub mod sort;
+pub mod spans;
 pub mod stack;
 pub mod swarm;
 pub mod term;
@@ -71,6 +72,7 @@ pub mod truth;
 pub mod value;
 pub mod verdict;
 pub mod waterfall;
+pub mod words;
 
 pub use anomaly::Anomaly;
 pub use catalogue::Catalogue;

@@ -95,6 +95,26 @@ pub struct Operation {
     pub details: Option<Box<Details>>,
 }
 
+impl Default for Operation {
+    /// An operation that has not been invoked yet, so its outcome is unknown.
+    #[inline]
+    fn default() -> Self {
+        Self {
+            id: 0,
+            process: 0,
+            session: 0,
+            key: SmolStr::default(),
+            function: SmolStr::default(),
+            argument: Value::Nil,
+            result: Value::Nil,
+            outcome: Outcome::Info,
+            invoke: Moment::NEVER,
+            complete: Moment::NEVER,
+            details: None,
+        }
+    }
+}
+
 impl Operation {
     /// The index of its client, in a run with this number of clients. A recorded history has 0, and only sessions.
     pub fn client(&self, clients: u32) -> u32 {
@@ -119,6 +139,11 @@ impl Operation {
     /// Whether it completed `ok` before `other` was invoked.
     pub fn precedes(&self, other: &Self) -> bool {
         self.effect_by().index < other.invoke.index
+    }
+
+    /// Why it did not end `ok`, if the client recorded a reason.
+    pub fn error(&self) -> Option<&str> {
+        self.details.as_ref()?.error.as_deref()
     }
 
     /// The details, created if absent.

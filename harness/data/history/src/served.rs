@@ -26,7 +26,7 @@ pub use service::Service;
 #[cfg(test)]
 pub(crate) mod testing {
     use crate::duration::MILLISECOND;
-    use crate::{History, Moment, Operation, Outcome, Value};
+    use crate::{History, Moment, Operation, Outcome};
 
     /// An operation as its client, function, invocation and completion in milliseconds, and outcome.
     pub type Row = (u32, &'static str, u64, u64, Outcome);
@@ -43,12 +43,10 @@ pub(crate) mod testing {
             session: client,
             key: "k".into(),
             function: function.into(),
-            argument: Value::Nil,
-            result: Value::Nil,
             outcome,
             invoke: at(from),
             complete: at(to),
-            details: None,
+            ..Operation::default()
         };
         let mut operations: Vec<_> = (0..).zip(rows).map(operation).collect();
         operations.sort_by_key(|operation| operation.invoke);

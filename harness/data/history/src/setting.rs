@@ -9,6 +9,7 @@ use smol_str::SmolStr;
 use crate::duration;
 use crate::fault::Target;
 use crate::value::Value;
+use crate::words::decimal;
 
 /// One typed value of a parameter.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -121,11 +122,7 @@ impl fmt::Display for Setting {
 
 /// Writes millionths as a percentage without trailing zeros: `2%`, `0.05%`.
 pub fn percent(per_million: u32) -> String {
-    let (whole, rest) = (per_million / 10_000, per_million % 10_000);
-    if rest == 0 {
-        return format!("{whole}%");
-    }
-    format!("{whole}.{}%", format!("{rest:04}").trim_end_matches('0'))
+    format!("{}%", decimal(per_million.into(), 4))
 }
 
 /// Writes millionths as a rounded percentage: `89.6%`, `99.95%`. It shows 0% and 100% only if they are exact.

@@ -16,8 +16,7 @@ enum Said {
 }
 
 fn said(operation: &Operation) -> Said {
-    let error = operation.details.as_ref().and_then(|details| details.error.as_ref());
-    let Some(error) = error else {
+    let Some(error) = operation.error() else {
         return Said::Nothing;
     };
     // The error can start with white space, brackets or a quote.

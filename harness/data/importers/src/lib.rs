@@ -69,6 +69,7 @@ use wrack_history::codec::CodecError;
 use wrack_history::duration;
 use wrack_history::history::History;
 use wrack_history::value::Value;
+use wrack_history::words::{clip, short_list};
 use wrack_redaction::Redactor;
 pub use zstd::Frames as ZstdFrames;
 
@@ -316,19 +317,13 @@ fn plain(text: &str) -> String {
 /// The start of a text that a sentence quotes, without its secrets.
 fn cut(text: &str) -> String {
     const CHARS_MAX: usize = 60;
-    let text = Redactor::default().mask(text);
-    let end = text.char_indices().nth(CHARS_MAX);
-    end.map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
+    clip(&Redactor::default().mask(text), CHARS_MAX)
 }
 
 /// The first of many names, for a sentence.
 fn some_of(names: &[impl AsRef<str>]) -> String {
     const NAMES_MAX: usize = 12;
-    let shown: Vec<String> = names.iter().take(NAMES_MAX).map(|name| cut(name.as_ref())).collect();
-    match names.len() - shown.len() {
-        0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
-    }
+    short_list(names.iter().map(|name| cut(name.as_ref())), NAMES_MAX)
 }
 
 /// An assumption whose value is one word.

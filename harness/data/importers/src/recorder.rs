@@ -272,17 +272,12 @@ impl Recorder {
 /// An operation without times.
 pub fn blank(process: u32, function: SmolStr, argument: Value) -> Operation {
     Operation {
-        id: 0,
         process,
         session: process,
-        key: SmolStr::default(),
         function,
         argument,
-        result: Value::Nil,
-        outcome: Outcome::Info,
         invoke: Moment { index: 0, ns: 0 },
-        complete: Moment::NEVER,
-        details: None,
+        ..Operation::default()
     }
 }
 

@@ -15,8 +15,7 @@ fn line(operation: &Operation) -> String {
         Moment::NEVER => "never".to_owned(),
         moment => moment.index.to_string(),
     };
-    let error = operation.details.as_ref().and_then(|details| details.error.as_ref());
-    let error = error.map(|error| format!(" {error}")).unwrap_or_default();
+    let error = operation.error().map(|error| format!(" {error}")).unwrap_or_default();
     let from = operation.invoke.index;
     format!("{process} {key}{function}({argument}) {outcome} {result} [{from}, {to}]{error}")
 }

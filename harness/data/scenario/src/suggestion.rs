@@ -1,5 +1,7 @@
 //! "Did you mean": suggests the most similar name, and lists the names that exist.
 
+use wrack_history::words::short_list;
+
 use crate::diagnostic::Span;
 use crate::parse_error::ParseError;
 
@@ -49,12 +51,7 @@ pub(crate) fn suggest(mut mistake: ParseError, name: &str, names: &[&str]) -> Pa
 
 /// The names in backticks, shortened to the maximum number.
 pub(crate) fn quoted(names: &[&str]) -> String {
-    let shown = names.iter().take(LISTED_MAX).map(|name| format!("`{name}`"));
-    let text = shown.collect::<Vec<_>>().join(", ");
-    match names.len().saturating_sub(LISTED_MAX) {
-        0 => text,
-        more => format!("{text} and {more} more"),
-    }
+    short_list(names.iter().map(|name| format!("`{name}`")), LISTED_MAX)
 }
 
 /// The most similar of `names`, if one is similar enough to be what was meant.

@@ -2,6 +2,7 @@
 
 use wrack_history::event::LogLine;
 use wrack_history::sort::OrderBy;
+use wrack_history::spans::merged;
 use wrack_history::{Anomaly, Run};
 use wrack_plain_text::{summary, trail};
 
@@ -45,16 +46,8 @@ pub fn windows(run: &Run, anomaly: &Anomaly) -> Vec<(u64, u64)> {
 }
 
 /// Joins time windows that overlap or almost touch.
-pub fn joined(mut windows: Vec<(u64, u64)>) -> Vec<(u64, u64)> {
-    windows.sort_unstable();
-    let mut joined: Vec<(u64, u64)> = Vec::new();
-    for (from, to) in windows {
-        match joined.last_mut() {
-            Some(last) if from <= last.1.saturating_add(GAP_NS) => last.1 = last.1.max(to),
-            _ => joined.push((from, to)),
-        }
-    }
-    joined
+pub fn joined(windows: Vec<(u64, u64)>) -> Vec<(u64, u64)> {
+    merged(windows, GAP_NS)
 }
 
 /// The log lines that are closest to the operations of the first anomaly, in their order. Without an anomaly, they are the last

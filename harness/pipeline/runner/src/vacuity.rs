@@ -271,9 +271,10 @@ fn no_write_succeeded(history: &History) -> Option<String> {
     if writes().any(|write| write.is_ok()) {
         return None;
     }
-    let error = last.details.as_ref().and_then(|details| details.error.as_ref());
-    let why =
-        error.map(|error| format!("; the last one ended with \"{error}\"")).unwrap_or_default();
+    let why = last
+        .error()
+        .map(|error| format!("; the last one ended with \"{error}\""))
+        .unwrap_or_default();
     Some(format!(
         "none of the {} writes succeeded, so the reads tested nothing{why}",
         writes().count()

@@ -26,7 +26,7 @@ pub use self::objective::ObjectiveSummary;
 use crate::tally::RunRecord;
 
 /// The outcome of a variant over many seeds.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Group {
     pub scenario: String,
     pub variant: String,
@@ -133,26 +133,9 @@ impl Group {
             scenario: scenario.into(),
             variant: variant.into(),
             expected: expected.into(),
-            found: 0,
-            verdicts: 0,
-            seeds: 0,
-            foreign: BTreeMap::new(),
-            misses: BTreeSet::new(),
             objectives_decide: true,
-            slo_terms: SloTerms::default(),
-            is_guided: false,
-            barely_tested: 0,
-            pooled: None,
             required_per_million,
-            ledger: Ledger::default(),
-            unknown: Seeds::default(),
-            unknown_by_chance: 0,
-            invalid: Seeds::default(),
-            missed: Seeds::default(),
-            unsuccessful_actions: BTreeMap::new(),
-            absent: 0,
-            missing: Vec::new(),
-            objectives: Vec::new(),
+            ..Self::default()
         }
     }
 

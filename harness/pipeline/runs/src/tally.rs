@@ -154,7 +154,7 @@ pub struct Report {
 }
 
 /// Collects the records of one group, in any order.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Tally {
     group: Group,
     expected: BTreeSet<SmolStr>,
@@ -205,28 +205,12 @@ impl Tally {
             faults: drawn.map(|kind| (kind, false)).collect(),
             group,
             expected,
-            intends_faults: false,
-            failed_commands: BTreeSet::new(),
-            failures: Vec::new(),
-            unknown: Vec::new(),
-            simulated_ns: 0,
             sometimes: never(&coverage.situations),
             cells: never(&coverage.cells),
             outages: outages::untried(&coverage.outages),
-            errors: SweepErrors::default(),
-            exits: SweepExits::default(),
-            late_recoveries: LateRecoveries::default(),
-            places: SweepCallSites::default(),
             coverage,
-            functions: CoverageTally::default(),
             coverage_seeds_min: COVERAGE_SEEDS_MIN,
-            kinds: Kinds::default(),
-            figures: Figures::default(),
-            verdicts: Verdicts::default(),
-            command: None,
-            missing_shards: None,
-            is_open_ended: false,
-            is_stopped_by_finding: false,
+            ..Self::default()
         }
     }
 

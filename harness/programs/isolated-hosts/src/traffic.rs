@@ -109,6 +109,7 @@ pub struct Traffic {
 }
 
 /// A connection that the monitored host has opened.
+#[derive(Default)]
 struct Connection {
     /// When the request was sent that has no complete answer yet.
     asked_ns: Option<u64>,
@@ -223,17 +224,9 @@ impl TrafficMonitor {
         let mut connection = match (content, known) {
             // A repeated `SYN` continues the wait, and any other one reuses the port.
             (PacketContent::Open, Some(known)) if !known.is_accepted => known,
-            (PacketContent::Open, _) => Connection {
-                asked_ns: Some(ns),
-                body: None,
-                is_head_request: false,
-                awaits_close: false,
-                is_accepted: false,
-                has_answered: false,
-                has_failed: false,
-                is_closed_by_client: false,
-                last_ns: ns,
-            },
+            (PacketContent::Open, _) => {
+                Connection { asked_ns: Some(ns), last_ns: ns, ..Connection::default() }
+            }
             (_, Some(known)) => known,
             (PacketContent::Data(_), None) => {
                 // The member has already ended this connection, or has opened it.

@@ -22,10 +22,12 @@
 
 mod certificates;
 mod data;
+mod logs;
 mod protocol;
 
 pub use certificates::{Certificate, Validity};
 pub use data::Data;
+pub use logs::read_logs;
 pub use protocol::{
     Call, Debugged, DiskModel, FailedSync, Input, Loop, Measured, MemoryStalls, Notice, Place,
     PowerFailure, Report, Request, Restored, ResumeConfig, Segment, Setup, ShortWrite, Stacks,

@@ -30,12 +30,11 @@ mod watchdog;
 
 use std::fs::{self, File};
 use std::io;
-use std::path::Path;
 use std::process::Command;
 
 use wrack_tracee::{Status, Tid};
 
-use crate::{FOLDER, Report, Restored, ResumeConfig, Setup};
+use crate::{FOLDER, Report, Restored, ResumeConfig, Setup, read_logs};
 use machine::{Halt, Machine};
 use snapshot::Snapshot;
 
@@ -154,13 +153,4 @@ fn report(mut machine: Machine, halt: io::Result<Halt>) -> io::Result<Report> {
     let output = failure.is_none().then(|| fs::read(to)).transpose()?;
     let logs = if failure.is_some() { read_logs(&machine.setup.logs) } else { Vec::new() };
     Ok(Report { output, failure, logs, ..machine.into_report() })
-}
-
-/// The names and texts of the files in a folder.
-fn read_logs(folder: &Path) -> Vec<(String, String)> {
-    let read = |file: fs::DirEntry| {
-        let text = String::from_utf8_lossy(&fs::read(file.path()).ok()?).into_owned();
-        Some((file.file_name().into_string().ok()?, text))
-    };
-    fs::read_dir(folder).into_iter().flatten().flatten().filter_map(read).collect()
 }

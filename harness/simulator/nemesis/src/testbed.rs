@@ -10,9 +10,7 @@ use std::rc::Rc;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::load::Environment;
 use wrack_history::setting::Delay;
-use wrack_history::{
-    Fact, Moment, Operation, ScheduledFault, Setting, SmolStr, Target, Value, When,
-};
+use wrack_history::{Fact, Operation, ScheduledFault, Setting, SmolStr, Target, Value, When};
 use wrack_sim::clock::WALL_EPOCH_NS;
 use wrack_sim::{
     Control, Controller, Cx, DiskError, Engine, EngineConfig, MessageClass, Node, NodeId,
@@ -123,7 +121,8 @@ impl Node for Chatter {
             }
         }
         if self.id.0 == SERVERS {
-            cx.invoke(endless());
+            // This operation stays open.
+            cx.invoke(Operation { function: "read".into(), ..Operation::default() });
         }
     }
 
@@ -183,23 +182,6 @@ impl Node for Chatter {
             _ if number % 2 == 0 => MessageClass::Peer("invalidation"),
             _ => MessageClass::Peer("replication"),
         }
-    }
-}
-
-/// An operation that stays open.
-fn endless() -> Operation {
-    Operation {
-        id: 0,
-        process: 0,
-        session: 0,
-        key: SmolStr::default(),
-        function: "read".into(),
-        argument: Value::Nil,
-        result: Value::Nil,
-        outcome: wrack_history::Outcome::Info,
-        invoke: Moment::NEVER,
-        complete: Moment::NEVER,
-        details: None,
     }
 }
 

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use wrack_history::load::{Pace, RetryKey, RetryPolicy};
-use wrack_history::{Moment, Operation, Outcome, SmolStr, Value, answer};
+use wrack_history::{Operation, Outcome, SmolStr, Value, answer};
 
 use crate::chance::{Purpose, Stream};
 use crate::node::{Completed, Control, Cx, Node, NodeId, Payload, Tag};
@@ -323,11 +323,7 @@ impl<P: Payload> Client<P> {
             key: request.key.clone(),
             function: request.function.clone(),
             argument,
-            result: Value::Nil,
-            outcome: Outcome::Info,
-            invoke: Moment::NEVER,
-            complete: Moment::NEVER,
-            details: None,
+            ..Operation::default()
         });
         let is_read = self.plan.operations.options().is_read(&request.function);
         self.sessions.begin(session, Open::new(id, request, is_read, placement, choice.server));

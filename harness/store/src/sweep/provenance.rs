@@ -14,6 +14,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use wrack_history::words::short_list;
 use wrack_runner::{Case, determinism};
 
 pub use current::{outdated, verify_current};
@@ -152,17 +153,13 @@ impl Differences {
 
 impl fmt::Display for Differences {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names = self.0.iter().take(NAMED_MAX).map(|difference| match difference {
+        let names = self.0.iter().map(|difference| match difference {
             Difference::File(path) => from_working_folder(path).display().to_string(),
             Difference::Image(service) => format!("the image of {service}"),
             Difference::Settings(system) => format!("the settings of {system}"),
             Difference::Systems => "the systems under test".into(),
             Difference::Executable => "the wrack executable".into(),
         });
-        to.write_str(&Vec::from_iter(names).join(", ").replace(char::is_control, "?"))?;
-        if self.0.len() > NAMED_MAX {
-            write!(to, " and {} more", self.0.len() - NAMED_MAX)?;
-        }
-        Ok(())
+        to.write_str(&short_list(names, NAMED_MAX).replace(char::is_control, "?"))
     }
 }

@@ -238,7 +238,7 @@ pub(super) fn service_times(run: &Run, function: Option<&str>) -> impl Iterator<
 #[cfg(test)]
 pub(super) mod tests {
     use wrack_history::duration::MILLISECOND;
-    use wrack_history::{Moment, Operation, Outcome, Run, Value};
+    use wrack_history::{Moment, Operation, Outcome, Run};
     use wrack_scenario::Slices;
 
     use super::good_time;
@@ -248,16 +248,12 @@ pub(super) mod tests {
         let moment = Moment { index: id, ns };
         Operation {
             id,
-            process: 0,
-            session: 0,
             key: "k".into(),
             function: "read".into(),
-            argument: Value::Nil,
-            result: Value::Nil,
             outcome,
             invoke: moment,
             complete: moment,
-            details: None,
+            ..Operation::default()
         }
     }
 

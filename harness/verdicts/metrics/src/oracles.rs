@@ -67,7 +67,7 @@ fn is_answered(operation: &Operation) -> bool {
 }
 
 fn has_error(operation: &Operation, code: &str) -> bool {
-    operation.details.as_ref().is_some_and(|details| details.error.as_deref() == Some(code))
+    operation.error() == Some(code)
 }
 
 fn is_before(one: &Operation, other: &Operation) -> bool {

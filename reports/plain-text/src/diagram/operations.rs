@@ -185,7 +185,7 @@ fn client(run: &Run, operation: &Operation) -> Lane {
 }
 
 fn result(run: &Run, operation: &Operation) -> String {
-    let error = operation.details.as_ref().and_then(|details| details.error.as_deref());
+    let error = operation.error();
     let reason = error.map(|error| format!(" ({})", text::label(error))).unwrap_or_default();
     let observes = run.functions.access(&operation.function).observes();
     match operation.outcome {

@@ -82,8 +82,7 @@ fn nearest(run: &Run) -> Vec<&Operation> {
 
 /// A line for the error, and for each value if the label is clipped.
 fn details(operation: &Operation, label: &str) -> String {
-    let error = operation.details.as_ref().and_then(|details| details.error.as_ref());
-    let mut lines = Vec::from_iter(error.map(|error| format!("error: {error}")));
+    let mut lines = Vec::from_iter(operation.error().map(|error| format!("error: {error}")));
     if label.contains('…') {
         let Operation { key, argument, result, .. } = operation;
         lines.extend((!key.is_empty()).then(|| format!("key: {key}")));

@@ -6,7 +6,7 @@
 //! ```
 
 use serde::{Deserialize, Serialize};
-use wrack_history::{Moment, Operation, Outcome, SmolStr, Value};
+use wrack_history::{Operation, Outcome, SmolStr, Value};
 use wrack_sim::node::Completed;
 use wrack_sim::{Cx, DiskError, Node, NodeId};
 
@@ -118,16 +118,10 @@ fn ask(work: &Work, next: &mut u32, cx: &mut Cx<'_, Ping>) {
 fn invoked(number: u32) -> Operation {
     Operation {
         id: u64::from(number),
-        process: 0,
-        session: 0,
         key: SmolStr::new_static("k0"),
         function: SmolStr::new_static("write"),
         argument: Value::Integer(i64::from(number)),
-        result: Value::Nil,
-        outcome: Outcome::Info,
-        invoke: Moment::NEVER,
-        complete: Moment::NEVER,
-        details: None,
+        ..Operation::default()
     }
 }
 

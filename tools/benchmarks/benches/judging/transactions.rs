@@ -121,14 +121,11 @@ fn invoked(id: u64, session: u32, argument: Value, at: Moment) -> Operation {
         id,
         process: session,
         session,
-        key: "".into(),
         function: "txn".into(),
         argument,
-        result: Value::Nil,
         outcome: Outcome::Ok,
         invoke: at,
-        complete: Moment::NEVER,
-        details: None,
+        ..Operation::default()
     }
 }
 

@@ -21,8 +21,6 @@ pub fn operation(step: &str) -> Operation {
         result => (Outcome::Ok, value(result)),
     };
     Operation {
-        id: 0,
-        process: 0,
         session: session.parse().unwrap(),
         key: "k".into(),
         function: function.into(),
@@ -31,7 +29,7 @@ pub fn operation(step: &str) -> Operation {
         outcome,
         invoke: Moment { index: 0, ns: 0 },
         complete: if outcome == Outcome::Info { Moment::NEVER } else { Moment { index: 1, ns: 1 } },
-        details: None,
+        ..Operation::default()
     }
 }
 

@@ -105,7 +105,7 @@ fn requests(run: &Run) -> Vec<CallSample> {
     let samples = due(run).filter_map(|request| {
         let operation = request.operation?;
         let attempts = operation.details.as_ref().and_then(|details| details.attempts);
-        let error = match operation.details.as_ref().and_then(|details| details.error.as_deref()) {
+        let error = match operation.error() {
             Some(crate::answer::SHED) => CallError::Shed,
             _ if request.is_error() => CallError::Error,
             _ => CallError::Timeout,

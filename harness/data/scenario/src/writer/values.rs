@@ -3,6 +3,7 @@
 use toml::Value as Toml;
 use wrack_history::duration::format as time;
 use wrack_history::setting::{Delay, Setting};
+use wrack_history::words;
 use wrack_history::{Target, Value};
 
 use crate::{delay, target};
@@ -74,8 +75,5 @@ pub fn quoted(text: &str) -> String {
 
 /// Thousandths as a decimal number.
 pub fn decimal(milli: u64) -> String {
-    match milli % 1_000 {
-        0 => (milli / 1_000).to_string(),
-        rest => format!("{}.{}", milli / 1_000, format!("{rest:03}").trim_end_matches('0')),
-    }
+    words::decimal(milli, 3)
 }

@@ -167,7 +167,7 @@ fn version(timeline: &Timeline<'_>, what: What<'_>) -> Option<Version> {
 #[cfg(test)]
 mod tests {
     use wrack_history::duration::SECOND;
-    use wrack_history::{FactRecord, Moment, Outcome, Value};
+    use wrack_history::{FactRecord, Moment, Outcome};
 
     use super::*;
 
@@ -175,16 +175,13 @@ mod tests {
         let moment = |index, ns| Moment { index, ns };
         Operation {
             id,
-            process: 0,
-            session: 0,
             key: key.into(),
             function: "write".into(),
             argument: 7.into(),
-            result: Value::Nil,
             outcome: Outcome::Ok,
             invoke: moment(2 * id, ns),
             complete: moment(2 * id + 1, ns + 10),
-            details: None,
+            ..Operation::default()
         }
     }
 

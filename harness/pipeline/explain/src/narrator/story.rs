@@ -164,7 +164,7 @@ impl<'a> Selection<'a> {
 
 #[cfg(test)]
 mod tests {
-    use wrack_history::{Moment, Outcome, Trace, TraceEvent, TraceKind, Value};
+    use wrack_history::{Moment, Outcome, Trace, TraceEvent, TraceKind};
 
     use super::*;
 
@@ -172,17 +172,13 @@ mod tests {
     fn a_delayed_duplicate_is_part_of_the_story() {
         let moment = |index, ns| Moment { index, ns };
         let charge = Operation {
-            id: 0,
-            process: 0,
-            session: 0,
             key: "k0".into(),
             function: "charge".into(),
             argument: 1.into(),
-            result: Value::Nil,
             outcome: Outcome::Ok,
             invoke: moment(0, 0),
             complete: moment(1, 16_000_000),
-            details: None,
+            ..Operation::default()
         };
         let delivered =
             |ns, detail| TraceEvent { ns, detail, kind: TraceKind::Deliver, node: 0, peer: 1 };

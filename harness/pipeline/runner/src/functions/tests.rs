@@ -7,9 +7,6 @@ use super::from_effects;
 
 fn operation(function: &str, argument: Value, result: Value) -> Operation {
     Operation {
-        id: 0,
-        process: 0,
-        session: 0,
         key: "k".into(),
         function: function.into(),
         argument,
@@ -17,7 +14,7 @@ fn operation(function: &str, argument: Value, result: Value) -> Operation {
         outcome: Outcome::Ok,
         invoke: Moment { index: 0, ns: 0 },
         complete: Moment { index: 1, ns: 1 },
-        details: None,
+        ..Operation::default()
     }
 }
 

@@ -88,8 +88,8 @@ fn list(values: impl Iterator<Item = Option<Value>>) -> Option<Value> {
     values.collect::<Option<Vec<_>>>().map(Value::list)
 }
 
-/// The elements of a list. Nothing is the empty list.
-fn items(json: &Json) -> Option<&[Json]> {
+/// The elements of a list. Null is the empty list, as Go writes it.
+pub(crate) fn items(json: &Json) -> Option<&[Json]> {
     if json.is_null() { Some(&[]) } else { json.as_array().map(Vec::as_slice) }
 }
 

@@ -6,6 +6,7 @@ use wrack_history::{SmolStr, Value};
 use wrack_scenario::system::Requests;
 use wrack_sim::{Reply, Request};
 
+use crate::clients::shapes::items;
 use crate::maelstrom::json::normal;
 use crate::maelstrom::line::Body;
 use crate::maelstrom::request::{Dialect, Offsets, Step};
@@ -101,11 +102,6 @@ fn error(requests: Requests, request: &Request, body: &Map<String, Json>) -> Rep
         ("read" | "poll", _) | (_, 1 | 10 | 11 | 12 | 14 | 20 | 21 | 22 | 30) => Reply::Fail(why),
         _ => Reply::Unknown(why),
     }
-}
-
-/// The elements of a list. Go writes an empty one as null.
-fn items(list: &Json) -> Option<&[Json]> {
-    if list.is_null() { Some(&[]) } else { list.as_array().map(Vec::as_slice) }
 }
 
 /// Where the consumer of a log begins.

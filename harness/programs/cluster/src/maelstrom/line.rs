@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value as Json};
 use wrack_history::SmolStr;
+use wrack_history::words::clip;
 use wrack_redaction::Redactor;
 
 use crate::maelstrom::json::Fields;
@@ -104,9 +105,5 @@ const QUOTED_MAX: usize = 200;
 
 /// A line in a message of Wrack, without its secrets.
 pub(crate) fn quoted(line: &str, redactor: &Redactor) -> String {
-    let line = redactor.mask(line);
-    match line.char_indices().nth(QUOTED_MAX) {
-        Some((end, _)) => format!("{}…", &line[..end]),
-        None => line,
-    }
+    clip(&redactor.mask(line), QUOTED_MAX)
 }

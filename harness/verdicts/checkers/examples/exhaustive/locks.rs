@@ -81,13 +81,10 @@ fn plan(dice: &mut XorShift) -> Vec<(u64, usize, Operation)> {
             process: id as u32,
             session,
             key: if dice.below(keys) * dice.below(2) == 0 { "a" } else { "b" }.into(),
-            function: "".into(),
-            argument: Value::Nil,
-            result: Value::Nil,
             outcome: if times_out { Outcome::Info } else { Outcome::Ok },
             invoke: at(from_ns, 0),
             complete: at(from_ns + wait_ns, 1),
-            details: None,
+            ..Operation::default()
         };
         (from_ns + dice.below(wait_ns + if times_out { 6 } else { 1 }), client, one)
     };

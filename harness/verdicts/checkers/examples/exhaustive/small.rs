@@ -73,15 +73,13 @@ fn history(operations: &[Small]) -> History {
         Operation {
             id: id as u64,
             process: id as u32,
-            session: 0,
-            key: "".into(),
             function: function.into(),
             argument,
             result: if one.complete.is_some() { result } else { Value::Nil },
             outcome: if one.complete.is_some() { Outcome::Ok } else { Outcome::Info },
             invoke: at(one.invoke),
             complete: one.complete.map_or(Moment::NEVER, at),
-            details: None,
+            ..Operation::default()
         }
     };
     let mut operations: Vec<Operation> = operations.iter().enumerate().map(operation).collect();

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use wrack_history::catalogue::{DesignInfo, ParameterKind};
 use wrack_history::setting::percent;
+use wrack_history::words::short_list;
 use wrack_runner::Case;
 use wrack_runner::swarm::themes;
 use wrack_runs::tally::GroupReport;
@@ -109,11 +110,5 @@ fn list<'a>(what: &str, names: impl IntoIterator<Item = &'a str>) -> String {
 
 fn named<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     let names: Vec<&str> = names.into_iter().collect();
-    match names.len() {
-        0 => "nothing".into(),
-        count if count > NAMES_MAX => {
-            format!("{} and {} more", names[..NAMES_MAX].join(", "), count - NAMES_MAX)
-        }
-        _ => names.join(", "),
-    }
+    if names.is_empty() { "nothing".into() } else { short_list(names, NAMES_MAX) }
 }

@@ -11,7 +11,7 @@ use wrack_runner::{Case, Catalogue, Record, RunRequest};
 use wrack_scenario::Scenario;
 use wrack_sim::TraceLevel;
 use wrack_sim::driver::{Refusal, Transfer};
-use wrack_virtual_time::{JOB, Report, Request, Setup, ask};
+use wrack_virtual_time::{JOB, Report, Request, Setup, ask, read_logs};
 
 use super::layout::Layout;
 use crate::launcher::system;
@@ -161,12 +161,4 @@ fn run(request: &RunRequest<'_>, earlier: EarlierStart, logs: &Path) -> Ran {
     let is_traced = request.trace == TraceLevel::Texts;
     let decrypted = if is_traced { record.samples.transfers.clone() } else { Vec::new() };
     Ran { record, decrypted, files: read_logs(logs) }
-}
-
-fn read_logs(logs: &Path) -> Vec<(String, String)> {
-    let read = |file: fs::DirEntry| {
-        let text = String::from_utf8_lossy(&fs::read(file.path()).ok()?).into_owned();
-        Some((file.file_name().into_string().ok()?, text))
-    };
-    fs::read_dir(logs).into_iter().flatten().flatten().filter_map(read).collect()
 }

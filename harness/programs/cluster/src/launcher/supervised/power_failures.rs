@@ -6,6 +6,7 @@ use wrack_checkers::{EXIT, profile};
 use wrack_history::duration::seconds;
 use wrack_history::event::{EventKind, LostChange};
 use wrack_history::sort::OrderBy;
+use wrack_history::words::short_list;
 use wrack_history::{Judgement, Verdict};
 use wrack_plain_text::disk;
 use wrack_runner::judge::JudgedRecord;
@@ -78,10 +79,7 @@ pub(crate) fn doubt_spared(request: &RunRequest<'_>, report: &Report, judged: &m
         return;
     };
     let (system, member) = (&subject(request).system, &judged.record.names[failure.host.index()]);
-    let mut paths = failure.spared[..failure.spared.len().min(CHANGES_SHOWN)].join(", ");
-    if failure.spared.len() > CHANGES_SHOWN {
-        paths += &format!(" and {} more", failure.spared.len() - CHANGES_SHOWN);
-    }
+    let paths = short_list(failure.spared.iter().map(|path| path.as_str()), CHANGES_SHOWN);
     let remedy = match system.kind_of(failure.host.index()).container {
         Some(_) => "mount a volume there that no other member uses, or `tmpfs` for scratch files",
         None => "keep data in `{data}`, and scratch files in /tmp",

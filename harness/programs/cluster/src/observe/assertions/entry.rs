@@ -3,6 +3,7 @@
 use serde::Deserialize;
 use serde_json::Value as Json;
 use wrack_history::event::Assertion;
+use wrack_history::words::clip;
 use wrack_history::{Fact, SmolStr};
 
 /// The number of characters of details that an anomaly shows.
@@ -64,10 +65,8 @@ impl Entry {
         };
         let mut message = format!("{what} at {}", self.place());
         if !self.details.is_null() && self.details != serde_json::json!({}) {
-            let details = mask(&self.details.to_string());
-            let cut = if details.chars().count() > DETAILS_CHARS_MAX { "…" } else { "" };
-            let details = String::from_iter(details.chars().take(DETAILS_CHARS_MAX));
-            message += &format!(", with {details}{cut}");
+            let details = clip(&mask(&self.details.to_string()), DETAILS_CHARS_MAX);
+            message += &format!(", with {details}");
         }
         Some(Fact::assertion_failed(mask(&self.message), message))
     }

@@ -9,6 +9,7 @@ const INTERVAL_NS_MIN: u64 = 100 * MILLISECOND;
 const INTERVALS_MAX: u64 = 10_000;
 
 /// The usage of one node so far.
+#[derive(Default)]
 pub struct Meter {
     workers: u32,
     interval_ns: u64,
@@ -43,18 +44,7 @@ impl Meter {
         while ends_ns / interval_ns > INTERVALS_MAX {
             interval_ns *= 10;
         }
-        Self {
-            workers,
-            interval_ns,
-            ends_ns,
-            intervals: Vec::new(),
-            work_ns: Vec::new(),
-            since_ns: 0,
-            busy: 0,
-            waiting: 0,
-            starts_ns: 0,
-            total: WorkerReading::default(),
-        }
+        Self { workers, interval_ns, ends_ns, ..Self::default() }
     }
 
     /// Records the number of busy workers and of waiting messages from now on.

@@ -142,11 +142,8 @@ impl<'a> Loops<'a> {
             },
             function: SmolStr::new_static(function),
             argument,
-            result: Value::Nil,
-            outcome: Outcome::Info,
             invoke,
-            complete: Moment::NEVER,
-            details: None,
+            ..Operation::default()
         });
         self.keys.push(key);
         let returns = ns + before + after;

@@ -43,5 +43,5 @@ pub(crate) fn silent_program(context: &AnomalyContext<'_>) -> Option<Explanation
 }
 
 fn has_timed_out(operation: &Operation) -> bool {
-    operation.details.as_ref().and_then(|details| details.error.as_deref()) == Some("timeout")
+    operation.error() == Some("timeout")
 }

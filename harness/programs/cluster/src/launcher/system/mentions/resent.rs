@@ -160,23 +160,20 @@ fn contains(message: &Message, word: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use wrack_history::{Moment, Value};
+    use wrack_history::Moment;
 
     use super::*;
 
     fn increment(id: u64, amount: i64, start_ns: u64) -> Operation {
         Operation {
             id,
-            process: 0,
-            session: 0,
             key: "k0".into(),
             function: "increment".into(),
             argument: amount.into(),
-            result: Value::Nil,
             outcome: Outcome::Ok,
             invoke: Moment { ns: start_ns, index: 0 },
             complete: Moment { ns: start_ns + 10, index: 0 },
-            details: None,
+            ..Operation::default()
         }
     }
 
