@@ -195,7 +195,7 @@ real_bugs() {
 each_step() {
     local visit=$1
     "$visit" quick-build quick source "build of the program and the quick tests" quick_test --no-run --lib --test exhaustive --test suite
-    "$visit" quick-units quick source "checkers against their brute-force twins, metrics and the gate" quick_test --lib --test exhaustive
+    "$visit" quick-units quick source "checkers against their brute-force twins, and metrics" quick_test --lib --test exhaustive
     "$visit" quick-commands quick source "trace hashes, laws, commands, reports and a real program" quick_test --test suite
 
     "$visit" format ci source "formatting" lint formatting

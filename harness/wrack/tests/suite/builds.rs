@@ -31,8 +31,7 @@ fn the_commands_of_the_readme_share_one_build() {
     let advice = "align the features in harness/wrack/Cargo.toml";
     let designs = packages_of("wrack", &["--edges=no-dev"]);
     let systems = packages_of("wrack-systems", &["--edges=no-dev"]);
-    let tests =
-        packages_of("wrack-tests", &["-pwrack-checkers", "-pwrack-metrics", "-pwrack-runs"]);
+    let tests = packages_of("wrack-tests", &["-pwrack-checkers", "-pwrack-metrics"]);
     assert_eq!(rebuilt(&designs, &systems), ["wrack"], "{advice}");
     assert_eq!(rebuilt(&systems, &tests), Vec::<&str>::new(), "{advice}");
 }

@@ -597,8 +597,10 @@ mod tests {
         }
     }
 
-    const SKEW: &str = "{\"p\":0,\"c\":0,\"r\":2,\"s\":\"ok\",\"t\":[[\"r\",1,null],[\"r\",2,null],[\"w\",1,7]]}\n\
-                        {\"p\":1,\"c\":1,\"r\":3,\"s\":\"ok\",\"t\":[[\"r\",1,null],[\"r\",2,null],[\"w\",2,8]]}\n";
+    const SKEW: &str = r#"
+{"process":0,"call":0,"return":2,"f":"txn","value":[["r",1,null],["r",2,null],["w",1,7]]}
+{"process":1,"call":1,"return":3,"f":"txn","value":[["r",1,null],["r",2,null],["w",2,8]]}
+"#;
 
     #[test]
     fn write_skew_is_certified_as_snapshot_isolation_and_not_as_serializable() {
@@ -619,11 +621,13 @@ mod tests {
 
     #[test]
     fn the_order_must_respect_real_time_and_sessions() {
-        let stale = "{\"p\":0,\"c\":0,\"r\":1,\"s\":\"ok\",\"t\":[[\"w\",1,7]]}\n\
-                     {\"p\":1,\"c\":2,\"r\":3,\"s\":\"ok\",\"t\":[[\"r\",1,null]]}\n";
+        let stale = r#"
+{"process":0,"call":0,"return":1,"f":"txn","value":[["w",1,7]]}
+{"process":1,"call":2,"return":3,"f":"txn","value":[["r",1,null]]}
+"#;
         check(stale, "strong-session-serializable", &[1, 0], &[], Ok(()));
         check(stale, "strict-serializable", &[1, 0], &[], Err("completed before"));
-        let own = stale.replace("\"p\":1", "\"p\":0");
+        let own = stale.replace(r#""process":1"#, r#""process":0"#);
         check(
             &own,
             "strong-session-serializable",
