@@ -37,8 +37,6 @@ impl Scenario {
     /// `is_design` is false for real programs and Rust services.
     pub fn unrepeatable_revision(&self, is_design: bool) -> Option<u32> {
         let last = if is_design { WITH_SHARED_CLIENT_LINKS } else { WITH_SHARED_PEER_LINKS };
-        // Release 0.1 stated no revision. Only its files name their origin in the second line.
-        let origin = self.source.lines().nth(1).filter(|line| line.starts_with("# Found with "));
-        self.revision.or(origin.map(|_| 1)).filter(|revision| *revision <= last)
+        self.revision.filter(|revision| *revision <= last)
     }
 }

@@ -269,17 +269,6 @@ fn regressions_still_show_their_bugs() {
     gate.exits(1).prints("no-lost-updates");
 }
 
-/// The bug may be fixed, or may be out of reach for today's clients.
-#[test]
-#[ignore = "slow"]
-fn a_regression_from_the_first_release_is_unknown_without_its_bug() {
-    let file = "shrunk/leader-isolated-stale_local_read.toml";
-    let release = Release::unpack(FIRST);
-    let broken = "[variants.stale_local_read]\nexpect = \"LIN\"\nshare = \"10%\"\n";
-    fs::write(release.0.path().join(file), release.text(file).replace(broken, "")).unwrap();
-    release.run(&format!("run {file} --jobs 1 --keep none")).exits(2).prints("revision 1 of");
-}
-
 /// Running them would need their programs.
 #[test]
 fn regressions_of_real_programs_are_read() {
