@@ -68,7 +68,8 @@ pub enum BaselineError {
 
 impl From<serde_json::Error> for BaselineError {
     fn from(error: serde_json::Error) -> Self {
-        let (line, column) = (error.line(), error.column());
+        let line = error.line();
+        let column = error.column();
         Self::Json { line, column, message: error.to_string() }
     }
 }

@@ -17,7 +17,8 @@ pub(crate) fn add_numbers(run: &mut Run) {
 }
 
 fn margin(bound: &str, observed: &str) -> Option<Margin> {
-    let ((bound, unit), (observed, other)) = (quantity(bound)?, quantity(observed)?);
+    let (bound, unit) = quantity(bound)?;
+    let (observed, other) = quantity(observed)?;
     (unit == other).then_some(Margin { bound, observed, unit })
 }
 
@@ -47,7 +48,8 @@ fn quantity(text: &str) -> Option<(u64, Unit)> {
 fn millionths(percent: &str) -> Option<u64> {
     let (whole, decimals) = percent.split_once('.').unwrap_or((percent, ""));
     let decimals: String = decimals.chars().chain("0000".chars()).take(4).collect();
-    let (whole, decimals) = (whole.parse::<u64>().ok()?, decimals.parse::<u64>().ok()?);
+    let whole = whole.parse::<u64>().ok()?;
+    let decimals = decimals.parse::<u64>().ok()?;
     Some(whole.checked_mul(10_000)? + decimals)
 }
 

@@ -25,7 +25,9 @@ pub fn read(
 ) -> Result<CompleteLines, Error> {
     let failed = |error: std::io::Error| Error::file(path, error);
     let mut lines = BufReader::new(File::open(path).map_err(failed)?);
-    let (mut line, mut number, mut complete) = (String::new(), 0, 0);
+    let mut line = String::new();
+    let mut number = 0;
+    let mut complete = 0;
     loop {
         line.clear();
         lines.read_line(&mut line).map_err(failed)?;

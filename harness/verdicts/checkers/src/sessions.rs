@@ -309,7 +309,8 @@ impl Open<'_, '_> {
 
 fn older(operation: &Operation, knowledge: Knowledge<'_>, rule: Rule) -> Anomaly {
     let names = knowledge.names;
-    let (what, why) = (names.sentence(operation), (rule.known)(knowledge));
+    let what = names.sentence(operation);
+    let why = (rule.known)(knowledge);
     let followed = knowledge.followed.map(|(read, write)| [write.id, read.id]);
     let mut operations = vec![knowledge.origin.id, operation.id];
     operations.extend(followed.into_iter().flatten());

@@ -7,7 +7,8 @@ use super::observed::{EVENTS_MIN, Observed};
 
 /// The figure of an unknown objective, followed by the advice.
 pub(super) fn after(observed: &Observed, objective: &Objective) -> String {
-    let (metric, figure) = (objective.metric, observed.beside(objective.bound));
+    let metric = objective.metric;
+    let figure = observed.beside(objective.bound);
     let more_events = |or: &str| format!("it needs {EVENTS_MIN} events: raise the `rate`, or {or}");
     let advice = match (observed, metric) {
         // Their values include the advice.

@@ -427,7 +427,8 @@ fn of_delays(objective: &Objective, sources: &MetricSources<'_>, quantile: f64) 
 }
 
 fn measure_delays(objective: &Objective, run: &Run, all: &[Delay], quantile: f64) -> Observed {
-    let (metric, phases) = (objective.metric, run.phases);
+    let metric = objective.metric;
+    let phases = run.phases;
     match (metric, objective.deadline_ns) {
         (MetricId::Backlog, _) => delays::left_over(all, phases.quiet_end_ns),
         (MetricId::PeakBacklog, _) => delays::peak(all),

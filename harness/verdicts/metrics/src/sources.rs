@@ -18,7 +18,9 @@ impl MetricSources<'_> {
         if self.lacks.is_some() {
             return None;
         }
-        let (run, metric, function) = (self.run, objective.metric, objective.function.as_deref());
+        let run = self.run;
+        let metric = objective.metric;
+        let function = objective.function.as_deref();
         let quantile = Fold::Quantile(objective.quantile_per_million);
         let of_faults = Fold::Faults(objective.quantile_per_million);
         let reads = || self.caches().reads.iter();

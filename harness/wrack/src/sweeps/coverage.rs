@@ -23,7 +23,8 @@ pub fn finish(
     let listings = keep_listings(&[], folder, tally)?;
     let summary = Summary::new(tally, &listings);
     let mut lines = summary.lines(is_verbose);
-    let (lcov, path) = (wrack_runner::coverage::lcov(tally, &listings), folder.join(LCOV));
+    let lcov = wrack_runner::coverage::lcov(tally, &listings);
+    let path = folder.join(LCOV);
     if !lcov.is_empty() {
         output::write(&path, Kind::Coverage, lcov)?;
         lines.push(format!("all functions (an inlined call enters none): {}", path.display()));

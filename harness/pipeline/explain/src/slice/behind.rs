@@ -125,7 +125,8 @@ impl<'a> Miss<'a> {
         lost: MessageId,
     ) -> Option<Conclusion> {
         let flow = tracer.flow;
-        let (node, receiver) = (flow[lost].from, flow[lost].to);
+        let node = flow[lost].from;
+        let receiver = flow[lost].to;
         let is_call = flow[lost].call_number().is_some()
             && self.writes.iter().any(|visit| visit.calls.contains(&lost));
         if !is_call || self.spread.arrival(receiver, flow.end()).is_some() {

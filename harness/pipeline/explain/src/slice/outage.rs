@@ -114,7 +114,8 @@ impl Outage<'_> {
     /// The request reached its last node, which may even have replied to the node before it.
     pub fn unanswered(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
         let flow = tracer.flow;
-        let (call, operation) = (&flow[self.deepest], self.operation.id);
+        let call = &flow[self.deepest];
+        let operation = self.operation.id;
         call.arrival()?;
         if flow.is_server(call.from)
             && let Some(reply) = call.replies.iter().find_map(|reply| flow[*reply].arrival())
@@ -183,7 +184,8 @@ impl Outage<'_> {
     pub fn retried(&self, tracer: &Tracer<'_>) -> Option<Conclusion> {
         let Self { operation, deepest: first, .. } = *self;
         let flow = tracer.flow;
-        let (node, receiver) = (flow[first].from, flow[first].to);
+        let node = flow[first].from;
+        let receiver = flow[first].to;
         if !flow.is_server(node) {
             return None;
         }

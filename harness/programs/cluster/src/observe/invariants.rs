@@ -110,7 +110,8 @@ impl<'a> Sampler<'a> {
         let masked = self.context.mask(found);
         let message = format!("{masked}{}", late.unwrap_or_default());
         let fail = |is_excess| {
-            let (name, message) = (name.clone(), message.as_str().into());
+            let name = name.clone();
+            let message = message.as_str().into();
             shared.note(member, Fact::AssertionFailed { name, message, is_excess });
         };
         if self.directions != [Direction::TooMany].into() {

@@ -95,7 +95,8 @@ fn judge(evidence: &Evidence<'_>, settings: &Settings) -> Judgement {
                 continue;
             };
             wrong += 1;
-            let (client, at) = (evidence.names().client(read), done_at(read));
+            let client = evidence.names().client(read);
+            let at = done_at(read);
             let explanation =
                 Wording::new(kind, format!("{client} read {why}{} at {at}", within(read)));
             judgement.keep_first(anomaly_of(read, explanation), Conflict::alone(read));

@@ -83,7 +83,9 @@ fn anomaly(names: Names<'_>, read: &Operation, data: &str, change: Option<&Opera
         };
         format!("the last change was {}, {end}", names.noun(change))
     });
-    let (client, key, at) = (names.client(read), of(read), done_at(read));
+    let client = names.client(read);
+    let key = of(read);
+    let at = done_at(read);
     let explanation =
         Wording::new("Corrupt read", format!("{client} read damaged data{key} at {at}: {data}"))
             .with_proof(last);

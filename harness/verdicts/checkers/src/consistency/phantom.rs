@@ -153,7 +153,8 @@ impl<'a> Sources<'a> {
             true => reading(read),
             false => format!("{value}{}", within(read)),
         };
-        let (client, at) = (names.client(read), done_at(read));
+        let client = names.client(read);
+        let at = done_at(read);
         let explanation =
             Wording::new("Unwritten value", format!("{client} read {found} at {at}, but {why}"));
         Anomaly { operations, ..anomaly_of(read, explanation) }

@@ -277,8 +277,10 @@ impl<'a> Log<'a> {
         });
         new.map(|(kind, entry, known, told)| {
             let (value, other) = (short(told.value), short(known.value));
-            let (by, at) = (names.client(told.by), done_at(told.by));
-            let (first, before) = (names.client(known.by), done_at(known.by));
+            let by = names.client(told.by);
+            let at = done_at(told.by);
+            let first = names.client(known.by);
+            let before = done_at(known.by);
             let name = name(entry.key);
             let explanation = match *kind {
                 "conflict" => Wording::new(

@@ -225,7 +225,8 @@ impl Element<'_> {
             (ElementStatus::Lost { .. }, None) => "was never returned".to_owned(),
             _ => "was returned only by later reads".to_owned(),
         };
-        let (client, key) = (names.client(read), of(add));
+        let client = names.client(read);
+        let key = of(add);
         let kind = if matches!(status, ElementStatus::Lost { .. }) {
             "Lost element"
         } else {
@@ -245,7 +246,9 @@ impl Element<'_> {
 }
 
 fn impossible(names: Names<'_>, read: &Operation, value: &Value, why: &str) -> Anomaly {
-    let (client, key, at) = (names.client(read), within(read), done_at(read));
+    let client = names.client(read);
+    let key = within(read);
+    let at = done_at(read);
     anomaly_of(
         read,
         Wording::new(

@@ -18,7 +18,8 @@ use crate::support::words::{brief_list, list, short};
 impl Open<'_, '_> {
     /// Adds the anomaly of a cycle among the obligations of these guarantees.
     pub(super) fn contradict(&self, judgement: &mut Judgement, cycle: &Cycle, rules: &[Rule]) {
-        let (timeline, names) = (self.timeline, self.evidence.names());
+        let timeline = self.timeline;
+        let names = self.evidence.names();
         let culprits = self.culprits(cycle);
         let mut obligations = cycle.obligations.clone();
         obligations.order_by(|obligation| timeline.operation(obligation.access).complete);

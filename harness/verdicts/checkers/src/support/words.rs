@@ -22,7 +22,8 @@ impl Names<'_> {
     }
 
     fn noun_under(self, operation: &Operation, key: &str) -> String {
-        let (call, result) = (phrase::call(operation), short(&operation.result));
+        let call = phrase::call(operation);
+        let result = short(&operation.result);
         let what = match operation.argument.is_nil() && !operation.result.is_nil() {
             _ if is_read(operation) && operation.is_ok() => {
                 format!("{call} of {}", binding(key, &result))

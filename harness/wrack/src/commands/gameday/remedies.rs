@@ -60,7 +60,9 @@ impl Stored {
         out: &Path,
     ) -> Result<(), Failure> {
         for ((remedy, ran), number) in remedies.iter().zip(runs).zip(1..) {
-            let (step, name, title) = (index + 1, remedy.name.to_string(), remedy.title.clone());
+            let step = index + 1;
+            let name = remedy.name.to_string();
+            let title = remedy.title.clone();
             let outcome = match ran {
                 Err(why) => Outcome::NotRun { not_run: why.clone() },
                 Ok(run) => {

@@ -177,7 +177,8 @@ fn judge(evidence: &Evidence<'_>, _: &Settings) -> Judgement {
         });
         first.order_by(|((index, _), _)| *index);
         first.truncate(ANOMALIES_MAX);
-        let (names, applied) = (evidence.names(), evidence.applied());
+        let names = evidence.names();
+        let applied = evidence.applied();
         let anomalies = keys::map(&first, sum, |((_, core), operations)| {
             let small = shrink::shrink(specification, operations, core);
             explain::explain(names, operations, &small, applied)

@@ -11,7 +11,8 @@ use crate::support::versions::{Version, Versioned};
 use crate::support::words::done_at;
 
 pub(super) fn judge<'a>(measure: &mut Measure<'_, '_, 'a>, keys: &[Versioned<'a>], end_ns: u64) {
-    let (names, bound_ns) = (measure.names(), measure.bound);
+    let names = measure.names();
+    let bound_ns = measure.bound;
     for key in keys {
         let newer = Newer::new(key);
         let lag = |(read, version): (&'a Operation, Version)| {

@@ -58,7 +58,8 @@ fn lost(object: &Object<'_>, judgement: &mut Judgement) -> Vec<u64> {
         let Some((read, position)) = first else { break };
         let change = &object.changes[position];
         if lost.is_empty() {
-            let (lack, at) = (object.lack(change), done_at(change.operation));
+            let lack = object.lack(change);
+            let at = done_at(change.operation);
             let why = Wording::new(
                 "Lost write",
                 format!("the final value {} {lack}, which was acknowledged at {at}", reading(read)),

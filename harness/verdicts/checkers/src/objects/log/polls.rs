@@ -215,7 +215,9 @@ fn step<'a>(
     terms: &Terms,
     known: impl Fn(&'a str, i64) -> Option<&'a Value>,
 ) -> Option<Finding<'a>> {
-    let (client, at, name) = (names.client(poll), done_at(poll), name(key));
+    let client = names.client(poll);
+    let at = done_at(poll);
+    let name = name(key);
     let handed = format!(
         "{client} received offset {offset} of {name} at {at}, after offset {reached} at {}",
         done_at(before)

@@ -105,7 +105,8 @@ impl<'a> Flaw<'a> {
 
     fn proof(self) -> String {
         let Self::Skipped { change, later } = self else { return String::new() };
-        let (at, later) = (done_at(change), call(later.change));
+        let at = done_at(change);
+        let later = call(later.change);
         format!("that change was acknowledged at {at}, before {later} began")
     }
 

@@ -13,7 +13,8 @@ impl<'a> Explainer<'a> {
         let operations =
             Vec::from_iter(broken.operations.into_iter().map(|position| self.whole[position]));
         let other = operations.get(1).map_or(String::new(), |other| {
-            let (function, at) = (&other.function, seconds(other.complete.ns));
+            let function = &other.function;
+            let at = seconds(other.complete.ns);
             match function.as_str() {
                 "watch" => format!("another watch at {at}"),
                 _ => format!("the {function} of {} at {at}", self.names.client(other)),
