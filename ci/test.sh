@@ -74,7 +74,7 @@ export CARGO_TERM_COLOR=never
 # Tests in real time mostly wait. On a single thread, a test that is skipped would not know its name.
 export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(getconf _NPROCESSORS_ONLN) + 1))}
 
-# The quick tests are those of a bare `cargo test`. Here they have the features of `cargo wrack-systems`, so Cargo reuses that build.
+# A bare `cargo test` runs the same quick tests. Here they have the features of `cargo wrack-systems`, so Cargo reuses that build.
 quick_build=(--locked --no-default-features --features 'play,redis')
 
 quick_test() {

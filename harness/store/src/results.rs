@@ -22,7 +22,7 @@ fn picture(path: &Path) -> Result<Picture, Error> {
     stored::read_picture(&read_text(path)?).map_err(|error| Error::json(path, "picture", &error))
 }
 
-/// The folder of a result. The path may also be that of the `result.json` in it.
+/// The folder of a result. The path may name the folder or its `result.json`.
 pub fn folder_at(path: &Path) -> &Path {
     match path.file_name() {
         Some(name) if name == "result.json" => path.parent().unwrap_or(Path::new("")),
@@ -55,7 +55,7 @@ pub fn read(path: &Path) -> Result<Run, Error> {
     Ok(run)
 }
 
-/// The error for a folder such as that of a sweep, with the results that it contains.
+/// The error for a folder that is not a result, such as a sweep's folder. It lists the results inside.
 fn no_result(folder: &Path) -> Error {
     const LISTED_MAX: usize = 5;
     // Family, scenario, variant and seed.

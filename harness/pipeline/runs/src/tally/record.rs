@@ -48,7 +48,7 @@ pub struct RunRecord {
     /// The signatures of its anomalies, each once.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub signatures: BTreeSet<Signature>,
-    /// What tells its anomalies from those of other runs. Only searches record it.
+    /// Distinguishes this run's anomalies from other runs' anomalies. Only searches record it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sightings: Vec<Sighting>,
     /// Codes of unexpected anomalies.
