@@ -44,13 +44,21 @@ pub(super) fn lost_writes(run: &Run) -> Observed {
     Observed::AtLeast { count, beside }
 }
 
-/// The share of lasting effects that repeat an effect of the same request, as the checker counted them.
+/// The name under which a judgement counts reverts, such as refunds.
+pub const REVERTS: &str = "reverts";
+/// The same for the reverts that had nothing left to undo.
+pub const DUPLICATE_REVERTS: &str = "duplicate reverts";
+
+/// The share of lasting effects and reverts that repeat one of the same request, as the judgement counted them.
 pub(super) fn duplicates(run: &Run) -> Observed {
     let Some(judgement) = decided(run, "DUP") else {
         return Observed::Nothing("no request had an effect there and succeeded");
     };
-    let whole = number(judgement, "effects");
-    Observed::Share { part: whole - number(judgement, "operations"), whole }
+    let effects = number(judgement, "effects");
+    Observed::Share {
+        part: effects - number(judgement, "operations") + number(judgement, DUPLICATE_REVERTS),
+        whole: effects + number(judgement, REVERTS),
+    }
 }
 
 /// The share of effects whose entry is in the audit trail.

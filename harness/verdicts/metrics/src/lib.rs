@@ -25,6 +25,7 @@ pub use self::recovery::recovery_ns;
 pub use self::samples::{Fold, Plotted, Samples};
 pub use self::spans::Spans;
 pub use self::visibility::is_derived_from_reads;
+pub use counts::{DUPLICATE_REVERTS, REVERTS};
 
 use self::budget::Spending;
 use self::caches::Caches;

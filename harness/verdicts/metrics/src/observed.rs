@@ -115,6 +115,9 @@ impl Observed {
             (Bound::AtMostShare(most), Self::Share { part, whole }) if *whole >= events_min => {
                 Some(part * 1_000_000 <= whole * u64::from(most))
             }
+            (Bound::AtMostShare(most), Self::Share { part, .. }) => {
+                (part * 1_000_000 > events_min * u64::from(most)).then_some(false)
+            }
             (Bound::AtLeast(least), Self::GoodTime { good_ms, whole_ms }) if *whole_ms > 0 => {
                 Some(good_ms * 1_000_000 >= whole_ms * u64::from(least))
             }

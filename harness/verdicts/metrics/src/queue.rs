@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_guarantees::Code;
 use wrack_history::catalogue::NamedDoc;
-use wrack_history::fact::Reported;
+use wrack_history::fact::{ChangeKind, Reported};
 use wrack_history::{Fact, FactRecord, NodeIndex, Run, SmolStr, Value};
 
 use super::{Delay, Observed};
@@ -32,6 +32,8 @@ struct Reports<'a> {
     taken_ns: BTreeMap<&'a SmolStr, u64>,
     /// By position, with their keys.
     effects: BTreeMap<u64, (&'a SmolStr, &'a FactRecord)>,
+    /// When an effect was reverted, by the position of that revert.
+    reverts_ns: BTreeMap<u64, u64>,
 }
 
 /// For each key, the times at which nodes stored a version of it.
@@ -85,6 +87,10 @@ impl Queues {
                         .entry(*position)
                         .or_insert((key, record));
                 }
+                Fact::Changed(change) if change.kind == ChangeKind::Reverted => {
+                    let reverts_ns = &mut all.entry(change.operation).or_default().reverts_ns;
+                    reverts_ns.entry(change.position).or_insert(record.ns);
+                }
                 Fact::Durable { resource, version } => {
                     stored.entry(resource).or_default().push((record.ns, record.node, *version));
                 }
@@ -101,6 +107,11 @@ impl Queues {
         }
         let effects = all.values().flat_map(|one| one.effects.values().enumerate());
         queues.effects = effects.map(|(earlier, (_, effect))| (effect.ns, earlier > 0)).collect();
+        for one in all.values() {
+            let reverts = one.reverts_ns.values().enumerate();
+            let is_duplicate = |earlier| earlier >= one.effects.len().max(1);
+            queues.effects.extend(reverts.map(|(earlier, ns)| (*ns, is_duplicate(earlier))));
+        }
         queues.follow(run, &all, &stored);
         queues
     }

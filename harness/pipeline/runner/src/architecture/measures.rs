@@ -7,8 +7,7 @@ use wrack_history::{FactRecord, Judgement, Run, Verdict};
 use wrack_scenario::slo::place::Measures;
 use wrack_scenario::{Objective, Scenario};
 
-use super::outcomes;
-use super::promises::{judge_view, merge};
+use super::promises::merge;
 use super::view::{View, views};
 use crate::record::Observed;
 
@@ -40,15 +39,7 @@ pub(crate) fn findings(scenario: &Scenario, objective: &Objective, run: &Run) ->
             .collect()
     };
     let observed = Observed::of_run(run, &run.facts);
-    let judge = |view: &View<'_>| {
-        let judgement = match view.is_about_outcome() {
-            true => outcomes::judge(view, &observed),
-            false => {
-                view.examine(&observed, |evidence| judge_view(scenario, view, &observed, evidence))
-            }
-        };
-        (view.data_name().to_string(), judgement)
-    };
+    let judge = |view: &View<'_>| (view.name(), view.judge(&observed, true));
     (!views.is_empty()).then(|| merge(code, views.iter().map(judge).collect()))
 }
 

@@ -23,32 +23,40 @@ pub(crate) fn judge(scenario: &Scenario, code: &str, record: &Record) -> Option<
         return None;
     }
     let observed = record.observed();
-    let judgements = views.iter().map(|view| {
-        let is_pending = view.needs_the_end() && !record.is_settled;
-        let name =
-            if view.is_about_reads() { view.endpoints[0].name.clone() } else { view.data_name() };
-        let kind = if view.is_about_reads() { "the endpoint " } else { "" };
+    let judge = |view: &View<'_>| (view.name(), view.judge(&observed, record.is_settled));
+    Some(merge(code, views.iter().map(judge).collect()))
+}
+
+impl View<'_> {
+    /// Judges this promise alone. `is_settled` says whether all work was done when the final reads began.
+    pub fn judge(&self, observed: &Observed<'_>, is_settled: bool) -> Judgement {
+        let is_pending = self.needs_the_end() && !is_settled;
+        if self.is_about_outcome() && !is_pending {
+            return outcomes::judge(self, observed);
+        }
         let check = || {
-            if is_pending && !view.is_broken_for_good() {
-                return undecided(code, PENDING);
+            if is_pending && !self.is_broken_for_good() {
+                return undecided(self.code, PENDING);
             }
-            let judgement =
-                view.examine(&observed, |evidence| judge_view(scenario, view, &observed, evidence));
+            let judgement = self.examine(observed, |evidence| judge_view(self, observed, evidence));
             if is_pending && judgement.verdict != Verdict::Invalid {
-                return undecided(code, PENDING);
+                return undecided(self.code, PENDING);
             }
             judgement
         };
-        if view.is_about_outcome() && !is_pending {
-            return (name.to_string(), outcomes::judge(view, &observed));
+        let kind = if self.is_about_reads() { "the endpoint " } else { "" };
+        let place = format!("{kind}`{}`", self.name());
+        let judgement = judge_part(self.architecture, self.subject(), &place, check);
+        if is_pending { judgement } else { outcomes::extend(self, observed, judgement) }
+    }
+
+    /// The endpoint whose reads the promise is about, or else its table or part.
+    pub(super) fn name(&self) -> String {
+        if self.is_about_reads() {
+            return self.endpoints[0].name.to_string();
         }
-        let judgement =
-            judge_part(view.architecture, view.subject(), &format!("{kind}`{name}`"), check);
-        let judgement =
-            if is_pending { judgement } else { outcomes::extend(view, &observed, judgement) };
-        (name.to_string(), judgement)
-    });
-    Some(merge(code, judgements.collect()))
+        self.data_name().to_string()
+    }
 }
 
 /// Adds the promises about leases to the judgement of an invariant, which stores may have as well.
@@ -65,7 +73,7 @@ pub(crate) fn with_lease_promises(
         return of_stores;
     }
     let observed = record.observed();
-    let judge = |view: &View<'_>| (view.data_name().to_string(), outcomes::judge(view, &observed));
+    let judge = |view: &View<'_>| (view.name(), view.judge(&observed, record.is_settled));
     let mut judgements = Vec::from_iter(of_leases.into_iter().map(judge));
     let code = of_stores.code.clone();
     judgements.extend(invariants.first().map(|view| (view.subject().name.to_string(), of_stores)));
@@ -124,7 +132,6 @@ fn unclear_promises(architecture: &Architecture) -> Vec<Entry> {
 }
 
 pub(super) fn judge_view(
-    scenario: &Scenario,
     view: &View<'_>,
     observed: &Observed<'_>,
     evidence: &Evidence<'_>,
@@ -135,7 +142,7 @@ pub(super) fn judge_view(
     }
     let guarantee = wrack_checkers::by_code(view.code).expect("promises are built-in guarantees");
     let mut judgement = extent::counted(evidence, guarantee.judge(evidence, &view.settings));
-    if let Some(lack) = too_little(scenario, view, evidence) {
+    if let Some(lack) = too_little(view, evidence) {
         // The checker's own reason would only be a consequence.
         judgement.reason = None;
         judgement.doubt(lack);
@@ -144,7 +151,7 @@ pub(super) fn judge_view(
 }
 
 /// Why a valid verdict of this promise would be vacuous, if it would.
-fn too_little(scenario: &Scenario, view: &View<'_>, evidence: &Evidence<'_>) -> Option<String> {
+fn too_little(view: &View<'_>, evidence: &Evidence<'_>) -> Option<String> {
     if view.endpoints.is_empty() {
         return None;
     }
@@ -161,7 +168,7 @@ fn too_little(scenario: &Scenario, view: &View<'_>, evidence: &Evidence<'_>) -> 
     let reads =
         operations.iter().filter(|one| is_read(&one.function) && has_write(&one.key, one.invoke));
     let reads = reads.count() as u64;
-    let least = scenario.minimum.reads;
+    let least = view.scenario.minimum.reads;
     (reads < least).then(|| {
         format!(
             "only {reads} reads followed an acknowledged write of their key, and at least {least} are needed (`reads` in \

@@ -37,12 +37,12 @@ pub struct View<'a> {
     pub settings: Settings,
     /// The data that the endpoints read or change, and the data that it is compared with.
     pub data: DataId,
-    pub(super) related: &'a [DataId],
+    pub related: &'a [DataId],
     /// The service whose lease the promise is about.
     pub(super) leased: Option<PartId>,
     /// The endpoints. A promise about reads has exactly one, and an invariant of a store has none.
     pub endpoints: Vec<&'a PublicEndpoint>,
-    scenario: &'a Scenario,
+    pub(super) scenario: &'a Scenario,
     pub(super) architecture: &'a Architecture,
 }
 
@@ -152,7 +152,7 @@ impl<'a> View<'a> {
     }
 
     /// Whether it is an invariant of a store's design, which concerns all tables.
-    fn is_invariant(&self) -> bool {
+    pub fn is_invariant(&self) -> bool {
         self.endpoints.is_empty() && self.leased.is_none()
     }
 
@@ -248,7 +248,7 @@ impl<'a> View<'a> {
             return of_census(&outcomes::judge(self, observed));
         }
         self.examine(observed, |evidence| {
-            let judgement = &judge_view(self.scenario, self, observed, evidence);
+            let judgement = &judge_view(self, observed, evidence);
             let violated = Violated { judgement, ..violated };
             (!judgement.anomalies.is_empty())
                 .then(|| extent::count_each(violated, evidence, &self.settings))

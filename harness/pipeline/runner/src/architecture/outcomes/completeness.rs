@@ -11,6 +11,7 @@ use wrack_checkers::{ORPHANS, phrase};
 use wrack_history::duration::seconds;
 use wrack_history::fact::ChangeKind;
 use wrack_history::{Conflict, Fact};
+use wrack_metrics::{DUPLICATE_REVERTS, REVERTS};
 use wrack_plain_text::text;
 
 use super::{Audit, with_answer};
@@ -181,29 +182,38 @@ pub(super) fn reverted_twice(audit: &mut Audit<'_, '_>) {
     }
     let ledger = audit.ledger(view.data);
     let name = &ledger.name;
+    let mut surplus = 0;
     for balance in ledger.balances().into_values() {
+        let request = audit.request(balance.entries[0]).filter(|one| view.is_promised_for(one));
+        let Some(request) = request else { continue };
         let reverts =
             Vec::from_iter(balance.entries.iter().filter(|one| is_revert(one.change.kind)));
-        let request = audit.request(balance.entries[0]).filter(|one| view.is_promised_for(one));
-        let ([.., earlier, last], Some(request)) = (&reverts[..], request) else { continue };
-        if 2 * reverts.len() > balance.entries.len() {
-            let statement = format!(
-                "{} was reverted {} times at `{name}`",
-                phrase::request(request),
-                reverts.len()
-            );
-            let proof = format!(
-                "the last two were at {} and {}",
-                seconds(earlier.record.ns),
-                seconds(last.record.ns)
-            );
-            let wording = Wording::new("Duplicate effect", statement).with_proof(proof);
-            audit.violate(
-                wording,
-                &[request],
-                last.record.ns,
-                Conflict::between(last.record, earlier.record),
-            );
+        if !reverts.is_empty() {
+            audit.judgement.examine(REVERTS, reverts.len() as u64);
         }
+        let [.., earlier, last] = &reverts[..] else { continue };
+        let changes = balance.entries.len() - reverts.len();
+        if reverts.len() <= changes {
+            continue;
+        }
+        surplus += (reverts.len() - changes.max(1)) as u64;
+        let statement = format!(
+            "{} was reverted {} times at `{name}`",
+            phrase::request(request),
+            reverts.len()
+        );
+        let proof = format!(
+            "the last two were at {} and {}",
+            seconds(earlier.record.ns),
+            seconds(last.record.ns)
+        );
+        let wording = Wording::new("Duplicate effect", statement).with_proof(proof);
+        let conflict = Conflict::between(last.record, earlier.record);
+        audit.violate(wording, &[request], last.record.ns, conflict);
+    }
+    if surplus > 0 {
+        audit.judgement.examine(DUPLICATE_REVERTS, surplus);
+        let observed = audit.judgement.observed.get_or_insert_default();
+        *observed += &format!(", and {}", text::counted(surplus, DUPLICATE_REVERTS));
     }
 }
