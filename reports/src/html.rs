@@ -9,7 +9,7 @@ mod capacity;
 mod causes;
 mod charts;
 mod checked;
-mod cluster;
+pub(crate) mod cluster;
 pub(crate) mod context;
 mod copies;
 mod coverage;

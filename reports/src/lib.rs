@@ -22,6 +22,7 @@ mod margin;
 mod matrix;
 mod plain;
 mod plot;
+pub mod review;
 mod scoreboard;
 mod sides;
 mod sweep;

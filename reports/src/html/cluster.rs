@@ -9,7 +9,7 @@ mod layout;
 mod links;
 mod moment;
 mod nodes;
-pub(super) mod service_map;
+pub(crate) mod service_map;
 mod track;
 mod values;
 

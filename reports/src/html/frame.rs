@@ -6,11 +6,12 @@ use sha2::Digest;
 
 use super::panel::Panel;
 
-const EVERY_PAGE: &[&str] = &["run", "check", "gameday", "sweep", "index"];
+const EVERY_PAGE: &[&str] = &["run", "check", "gameday", "sweep", "index", "review"];
 /// The kinds of pages that show a history, with its timeline.
 const HISTORIES: &[&str] = &["run", "check", "gameday"];
 /// The kinds of pages that show the nodes of a run.
 const RUNS: &[&str] = &["run", "gameday"];
+const WITH_PARTS: &[&str] = &["run", "gameday", "review"];
 const WITH_CHARTS: &[&str] = &["run", "check", "gameday", "sweep"];
 
 /// A style sheet or a script, after the kinds of pages that use it.
@@ -25,13 +26,14 @@ const STYLES: &[Asset] = &[
     (&["gameday"], include_str!("../../templates/gameday-answers.css")),
     (EVERY_PAGE, include_str!("../../templates/first-screen.css")),
     (HISTORIES, include_str!("../../templates/diagram.css")),
-    (RUNS, include_str!("../../templates/cluster.css")),
-    (RUNS, include_str!("../../templates/service-map.css")),
+    (WITH_PARTS, include_str!("../../templates/cluster.css")),
+    (WITH_PARTS, include_str!("../../templates/service-map.css")),
     (HISTORIES, include_str!("../../templates/objectives.css")),
     (HISTORIES, include_str!("../../templates/timeline.css")),
     (&["sweep", "index"], include_str!("../../templates/sweep.css")),
     (&["sweep"], include_str!("../../templates/comparison.css")),
     (&["index"], include_str!("../../templates/index.css")),
+    (&["review"], include_str!("../../templates/review.css")),
 ];
 /// The files share one scope. The last one starts the page.
 const SCRIPTS: &[Asset] = &[
@@ -82,7 +84,7 @@ struct Page<'a> {
     groups: Vec<Group>,
 }
 
-/// Renders a page. `kind` is `run`, `check`, `sweep`, `index` or `gameday` and becomes a CSS class.
+/// Renders a page. `kind` is `run`, `check`, `sweep`, `index`, `review` or `gameday` and becomes a CSS class.
 ///
 /// Shape: one file that loads nothing else. The policy allows its style and script by hash.
 pub(crate) fn page(title: &str, kind: &str, groups: Vec<Group>) -> String {
@@ -113,6 +115,8 @@ pub enum Stylesheet {
     Sweep,
     /// For an index.
     Index,
+    /// For a design review.
+    Review,
 }
 
 impl Stylesheet {
@@ -121,6 +125,7 @@ impl Stylesheet {
             Self::Run => "wrack-run.css",
             Self::Sweep => "wrack-sweep.css",
             Self::Index => "wrack-index.css",
+            Self::Review => "wrack-review.css",
         }
     }
 
@@ -129,6 +134,7 @@ impl Stylesheet {
             Self::Run => "run",
             Self::Sweep => "sweep",
             Self::Index => "index",
+            Self::Review => "review",
         };
         format!(
             "/* Wrack's styles, for servers that block the copy inside a page. */\n{}",

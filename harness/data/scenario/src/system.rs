@@ -42,7 +42,7 @@ use functions::PROMISED;
 pub use functions::{SETTINGS, Shape, parts, promised};
 pub use health::Health;
 pub use operator::{BACKGROUND, JOIN, Join, LEAVE, OPERATION, PEER, ROLLBACK};
-pub(crate) use portable::path_between;
+pub use portable::path_between;
 pub(crate) use programs::ANSWERS_WITHIN_NS;
 pub use programs::{CONNECTED, Programs, RECOVERS_WITHIN_NS, Requests, TOPOLOGIES, Time};
 pub use provider::{KeyPlace, Provider, matches};

@@ -3,6 +3,7 @@
 mod calls;
 mod drawing;
 mod layers;
+pub(crate) mod marked;
 mod parts;
 
 use std::collections::BTreeSet;
@@ -17,7 +18,7 @@ use super::{active_faults, fault_list, moment};
 use crate::html::context::RunContext;
 use crate::{summary, text};
 use calls::CallView;
-use drawing::Drawing;
+use drawing::{Drawing, LABEL_WIDTH};
 use parts::PartView;
 
 /// An architecture with more calls first shows an excerpt with this many.
@@ -58,10 +59,10 @@ pub(crate) fn view(context: &RunContext<'_>) -> Option<ServiceMapView> {
     let parts = Vec::from_iter(parts);
     let worst_first = map.worst_first().into_iter().take(CALLS_MAX);
     let calls = Vec::from_iter(worst_first.map(|call| CallView::new(map, call, &mut bindings)));
-    let mut drawing = Drawing::new(map, &parts, &Vec::from_iter(&calls), true);
+    let mut drawing = Drawing::new(map, &parts, &Vec::from_iter(&calls), true, LABEL_WIDTH);
     let mut whole = None;
     if calls.len() > UNABRIDGED_CALLS_MAX {
-        let excerpt = Drawing::new(map, &parts, &excerpt(map, &calls), false);
+        let excerpt = Drawing::new(map, &parts, &excerpt(map, &calls), false, LABEL_WIDTH);
         whole = Some(std::mem::replace(&mut drawing, excerpt));
     }
     let notable = map.outcomes.iter().filter(|one| is_notable(one));

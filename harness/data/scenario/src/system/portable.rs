@@ -146,7 +146,7 @@ impl System {
 }
 
 /// The relative path from one folder to another; `None` if they have only the root in common.
-pub(crate) fn path_between(from: &Path, to: &Path) -> Option<PathBuf> {
+pub fn path_between(from: &Path, to: &Path) -> Option<PathBuf> {
     let (from, to) = (resolved(from)?, resolved(to)?);
     let common = from.ancestors().find(|above| to.starts_with(above))?;
     common.parent()?;

@@ -14,7 +14,8 @@ use super::parts::PartView;
 
 const USERS_WIDTH: i64 = 60;
 const PART_WIDTH: i64 = 136;
-const LABEL_WIDTH: i64 = 164;
+/// The width of a label with a call's load, errors and latency.
+pub(super) const LABEL_WIDTH: i64 = 164;
 /// Links fan out before their labels, so they need more room there.
 const GAP_BEFORE_LABEL: i64 = 32;
 const GAP_BEFORE_LABEL_MAX: i64 = 140;
@@ -77,6 +78,7 @@ impl Drawing {
         parts: &[PartView],
         calls: &[&CallView],
         has_all_parts: bool,
+        label_width: i64,
     ) -> Self {
         let mut calls = calls.to_vec();
         calls.order_by(|view| view.position);
@@ -98,7 +100,7 @@ impl Drawing {
         }
         let routes = Vec::from_iter(calls.iter().map(|view| route(map, view, &boxes, &mut grid)));
         let height = grid.arrange();
-        let placed = Placed::new(&grid);
+        let placed = Placed::new(&grid, label_width);
         let drawn_part = |(vertex, number): (&usize, &usize)| {
             let PartView { name, kind, class, lines, .. } = &parts[vertex - 1];
             let place = placed.place(*number);
@@ -179,26 +181,28 @@ fn route(
 /// An arranged grid with the horizontal positions of its columns.
 struct Placed<'a> {
     grid: &'a Grid,
+    label_width: i64,
     gap_before_label: i64,
 }
 
 impl<'a> Placed<'a> {
     /// A narrow drawing gives the spare width of the page to its links.
-    fn new(grid: &'a Grid) -> Self {
+    fn new(grid: &'a Grid, label_width: i64) -> Self {
         let layers = grid.boxes.iter().map(|one| one.column.div_ceil(2)).max().unwrap_or(0);
         let pitch = (PAGE_WIDTH - USERS_WIDTH - 2 * MARGIN) / layers.max(1) as i64;
-        let spare = pitch - PART_WIDTH - LABEL_WIDTH - GAP_AFTER_LABEL;
-        Self { grid, gap_before_label: spare.clamp(GAP_BEFORE_LABEL, GAP_BEFORE_LABEL_MAX) }
+        let spare = pitch - PART_WIDTH - label_width - GAP_AFTER_LABEL;
+        let gap_before_label = spare.clamp(GAP_BEFORE_LABEL, GAP_BEFORE_LABEL_MAX);
+        Self { grid, label_width, gap_before_label }
     }
 
     fn place(&self, number: usize) -> Place {
         let one = &self.grid.boxes[number];
-        let pitch = PART_WIDTH + self.gap_before_label + LABEL_WIDTH + GAP_AFTER_LABEL;
+        let pitch = PART_WIDTH + self.gap_before_label + self.label_width + GAP_AFTER_LABEL;
         let part_x = MARGIN + USERS_WIDTH - PART_WIDTH + (one.column / 2) as i64 * pitch;
         let (x, width) = match one.column {
             0 => (MARGIN, USERS_WIDTH),
             column if column.is_multiple_of(2) => (part_x, PART_WIDTH),
-            _ => (part_x + PART_WIDTH + self.gap_before_label, LABEL_WIDTH),
+            _ => (part_x + PART_WIDTH + self.gap_before_label, self.label_width),
         };
         Place { x, y: one.y - one.height / 2, width, height: one.height }
     }

@@ -61,7 +61,7 @@ impl PartView {
     }
 }
 
-fn kind(part: &PartSummary) -> String {
+pub(super) fn kind(part: &PartSummary) -> String {
     let noun = match part.kind {
         PartType::Balancer => "balancer",
         PartType::Service => "service",

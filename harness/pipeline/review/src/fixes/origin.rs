@@ -1,0 +1,68 @@
+//! Finds the place in a team's files where a setting belongs.
+
+use std::path::Path;
+
+use toml::de::{DeTable, DeValue};
+use toml::{Spanned, Table};
+use wrack_history::duration;
+use wrack_reports::review::{Change, Origin};
+use wrack_scenario::{Scenario, architecture_file, without_imports};
+
+use crate::keys::Setting;
+
+pub(super) fn change(written: &Scenario, setting: &Setting) -> Change {
+    let own = (written.path.clone(), without_imports(&written.source).to_owned());
+    // A scenario's own keys take precedence over those of the file that it builds on.
+    let places = shared_file(written).into_iter().chain([own]);
+    let places = places.filter_map(|(file, text)| locate(&file, &text, setting));
+    Change {
+        key: setting.path.join("."),
+        value: setting.value.to_string(),
+        origin: places.max_by_key(|(depth, _)| *depth).map(|(_, origin)| origin),
+    }
+}
+
+/// The path and the text of the file on which a scenario builds.
+fn shared_file(written: &Scenario) -> Option<(String, String)> {
+    let file = beside(&written.path, &architecture_file(&written.source)?);
+    let keys: Table = written.source.parse().ok()?;
+    let text =
+        keys.get("imported")?.as_array()?.iter().find_map(|one| one.get("text")?.as_str())?;
+    Some((file, text.into()))
+}
+
+fn beside(path: &str, file: &str) -> String {
+    Path::new(path).with_file_name(file).display().to_string()
+}
+
+/// How many names of a setting's path the file has, and where the last of them is.
+fn locate(file: &str, text: &str, setting: &Setting) -> Option<(usize, Origin)> {
+    let root = DeTable::parse(text).ok()?;
+    let mut item = root.get_ref().get(setting.path[0].as_str())?;
+    let mut depth = 1;
+    while let Some(inner) = setting.path.get(depth).and_then(|name| child(item, name)) {
+        item = inner;
+        depth += 1;
+    }
+    let text_of = |key: &str| item.get_ref().get(key)?.get_ref().as_str();
+    if let (Some(configuration), Some(key)) = (text_of("file"), text_of("key")) {
+        let in_unit = || {
+            let ns = duration::parse(setting.value.as_str()?).ok()?;
+            Some((ns as f64 / duration::unit_ns(text_of("unit")?)? as f64).to_string())
+        };
+        let value = in_unit().unwrap_or_else(|| setting.value.to_string());
+        return Some((
+            depth,
+            Origin::Configuration { file: beside(file, configuration), key: key.into(), value },
+        ));
+    }
+    let line = text[..item.span().start].matches('\n').count() + 1;
+    Some((depth, Origin::Scenario { file: file.into(), line }))
+}
+
+fn child<'t, 'a>(item: &'t Spanned<DeValue<'a>>, name: &str) -> Option<&'t Spanned<DeValue<'a>>> {
+    match item.get_ref() {
+        DeValue::Array(list) => list.get(name.parse::<usize>().ok()?),
+        value => value.get(name),
+    }
+}

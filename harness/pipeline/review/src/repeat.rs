@@ -1,0 +1,135 @@
+//! Writes the scenario that repeats a finding, and that fails for as long as the finding is there.
+
+use toml::{Table, Value};
+use wrack_history::duration::{SECOND, format};
+use wrack_history::setting::percent;
+use wrack_reports::review::{Finding, Harm, Symptom, Weakness};
+
+use crate::Reviewer;
+use crate::experiment::{self, Timing};
+use crate::keys::{self, Setting, table};
+use crate::observation::SATURATED_PER_MILLION;
+use crate::rules::{self, Rules, STORM_PER_HUNDRED};
+use crate::subject::changed;
+
+const LOST_WRITES: &str = "no-lost-writes";
+const LOST_UPDATES: &str = "no-lost-updates";
+/// An SLO needs 100 requests to be met, so the load goes on until its endpoint has about this many, within the next limit for all.
+const SAMPLES: u64 = 140;
+const REQUESTS_MAX: u64 = 30_000;
+
+impl Reviewer<'_> {
+    pub(crate) fn scenario_of(&self, finding: &Finding) -> Table {
+        let failure = &finding.symptoms[0].failure;
+        let heading = [
+            Setting::new("title", finding.title()),
+            Setting::new("story", format!("A design review found this weak point when {failure}.")),
+        ];
+        changed(&self.subject.keys, &[&heading[..], &self.settings_of(finding)].concat())
+    }
+
+    /// It has only the promises that the finding breaks, so that other findings do not make it fail.
+    pub(crate) fn settings_of(&self, finding: &Finding) -> Vec<Setting> {
+        let symptom = &finding.symptoms[0];
+        let is_broken = |name: &str| finding.promises.iter().any(|promise| promise.name == name);
+        // `no-lost-writes` includes `no-lost-updates`, unless that is turned off.
+        let is_wanted =
+            |name: &str| is_broken(name) || name == LOST_WRITES && is_broken(LOST_UPDATES);
+        let is_other_promise = |setting: &&Setting| match &setting.path[..] {
+            [.., section, name] => section == "promises" && !is_wanted(name),
+            _ => false,
+        };
+        let additions = self.subject.additions.iter().filter(|one| !is_other_promise(one));
+        let mut settings = Vec::from_iter(additions.cloned());
+        for (owner, keys) in keys::endpoints(&changed(&self.subject.keys, &settings)) {
+            let promises = keys.get("promises").and_then(Value::as_table).into_iter().flatten();
+            let names = promises.map(|(name, _)| match name.as_str() {
+                LOST_WRITES if is_broken(LOST_WRITES) => LOST_UPDATES,
+                name => name,
+            });
+            let others = names.filter(|name| !is_wanted(name));
+            settings
+                .extend(others.map(|name| Setting::at(&owner, &format!("promises.{name}"), false)));
+        }
+        let slo = slo(self.rules(), &finding.weakness, symptom);
+        let end_ns = slo.as_ref().map_or(0, |(_, end_ns)| *end_ns).max(self.timing.end_ns);
+        let timing = Timing { end_ns, ..self.timing };
+        settings.extend(experiment::settings(&self.subject, &symptom.failure, timing));
+        let mut slos = Vec::from_iter(slo.map(|(keys, _)| Value::from(keys)));
+        if finding.weakness == Weakness::Unhealthy {
+            slos.extend(self.subject.slos.clone());
+        }
+        settings.extend((!slos.is_empty()).then(|| Setting::new("slo", slos)));
+        settings
+    }
+}
+
+/// The SLO that a symptom misses, and the time until which it needs load.
+fn slo(rules: Rules<'_>, weakness: &Weakness, symptom: &Symptom) -> Option<(Table, u64)> {
+    let seen = &rules.results[&symptom.failure];
+    let (metric, part, limit) = match symptom.harm {
+        Harm::Violations(_) => return None,
+        Harm::Requests(_) | Harm::Outage { .. } => return of_requests(rules, weakness, symptom),
+        Harm::Attempts(_) => {
+            ("retry-amplification", symptom.failure.part()?, (STORM_PER_HUNDRED as i64).into())
+        }
+        Harm::Backlog(longest) => {
+            let (part, _) = seen.backlogs.iter().find(|(_, backlog)| **backlog == longest)?;
+            ("utilisation", part, percent(SATURATED_PER_MILLION).into())
+        }
+    };
+    let time = if matches!(symptom.harm, Harm::Backlog(_)) {
+        rules.timing.late()
+    } else {
+        rules.timing.whole()
+    };
+    let keys = [
+        ("metric", metric.into()),
+        ("service", part.as_str().into()),
+        ("during", format!("{}..{}", format(time.start), format(time.end)).into()),
+        ("at_most", limit),
+    ];
+    Some((table(keys), time.end))
+}
+
+/// It allows half of the bad requests that the worst endpoint had, and none after an outage should have ended.
+fn of_requests(rules: Rules<'_>, weakness: &Weakness, symptom: &Symptom) -> Option<(Table, u64)> {
+    let seen = &rules.results[&symptom.failure];
+    let timing = rules.timing;
+    let is_outage = matches!(symptom.harm, Harm::Outage { .. });
+    let bad =
+        |name: &str| if is_outage { 0 } else { rules::span_of(weakness)(&seen.served(name)).bad() };
+    let endpoint =
+        symptom.endpoints.keys().max_by_key(|name| (bad(name), seen.served(name).outage_ns))?;
+    if !is_outage && bad(endpoint) == 0 {
+        return None;
+    }
+    let time = match weakness {
+        Weakness::Outlasts { .. } => {
+            timing.to_ns + rules.allowed_outage_ns(&symptom.failure)..timing.end_ns
+        }
+        _ if rules::is_about_reaction(weakness) => timing.during(),
+        _ if rules::is_about_lost_node(weakness) => timing.late(),
+        _ => timing.whole(),
+    };
+    let (_, rate) = rules.subject.endpoint_rates().find(|(name, _)| *name == endpoint)?;
+    let seconds_for =
+        |requests: u64, per_kilosecond: u64| (requests * 1_000).div_ceil(per_kilosecond);
+    let seconds = seconds_for(SAMPLES, rate)
+        .min(seconds_for(REQUESTS_MAX, rules.subject.rate_per_kilosecond()));
+    let end_ns = time.end.max(time.start + seconds * SECOND);
+    let requests = (rate * ((end_ns - time.start) / SECOND) / 1_000).max(1);
+    let usual = rules.yardsticks.get(endpoint)?;
+    let share = match weakness {
+        Weakness::Unhealthy => rules::LINGERING / 2,
+        _ => bad(endpoint) * 1_000_000 / 2 / requests + 2 * usual.failed_per_million,
+    };
+    let keys = [
+        ("metric", "slow-requests".into()),
+        ("endpoint", endpoint.as_str().into()),
+        ("deadline", format(usual.slow_ns).into()),
+        ("during", format!("{}..{}", format(time.start), format(end_ns)).into()),
+        ("at_most", percent((share / 1_000 * 1_000).min(990_000) as u32).into()),
+    ];
+    Some((table(keys), end_ns))
+}
