@@ -6,11 +6,22 @@
 # environment:
 #   POLICY, BASELINE   the gate's files; optional
 #   SYSTEM             the system file of the shards. The gate reruns its failing seeds to find their causes
+#   REVIEW             the architecture of the shards, if they ran a design review. The gate then runs it with --review
 #   REPORTS            the folder for junit.xml, wrack.sarif and the other reports (wrack-gate)
 #   OUT (wrack-shards), MERGED (wrack-merged; a sweep in it is replaced), WRACK (wrack), JOBS (all cores)
 set -euo pipefail
 out=${OUT:-wrack-shards}
 merged=${MERGED:-wrack-merged}
+options=(--out "${REPORTS:-wrack-gate}")
+[ -z "${POLICY:-}" ] || options+=(--policy "$POLICY")
+[ -z "${BASELINE:-}" ] || options+=(--baseline "$BASELINE")
+[ -z "${JOBS:-}" ] || options+=(--jobs "$JOBS")
+if [ -n "${REVIEW:-}" ]; then
+    for runs in "$out"/*/review-runs.jsonl; do
+        [ ! -f "$runs" ] || options+=(--runs-from "${runs%/*}")
+    done
+    exec "${WRACK:-wrack}" gate "$REVIEW" --review "${options[@]}" ${1+"$@"}
+fi
 bash "$(dirname "$0")/remove-sweep.sh" "$merged"
 
 # The folder of an unfinished shard may contain the results of an earlier build.
@@ -29,11 +40,7 @@ fi
 
 # The gate also runs if nothing was merged. It then replaces the reports of the previous build with an unknown result.
 mkdir -p "$merged"
-options=(--out "${REPORTS:-wrack-gate}")
-[ -z "${POLICY:-}" ] || options+=(--policy "$POLICY")
-[ -z "${BASELINE:-}" ] || options+=(--baseline "$BASELINE")
 [ -z "${SYSTEM:-}" ] || options+=(--system "$SYSTEM" --time virtual)
-[ -z "${JOBS:-}" ] || options+=(--jobs "$JOBS")
 code=0
 "${WRACK:-wrack}" gate "$merged" "${options[@]}" ${1+"$@"} || code=$?
 

@@ -6,11 +6,16 @@
 # environment:
 #   SCENARIOS    paths without spaces; by default `scenarios`, or the general search of SYSTEM
 #   SYSTEM       a system file; the system runs in virtual time
+#   REVIEW       an architecture; the shard then runs its part of that file's design review instead of a sweep
 #   SEEDS        A..B; by default 0..1000, or as many as the time allows. A system gets 10 minutes by default
 #   TIME_LIMIT   the real time of each shard, such as 10m
 #   CPU_LIMIT    the CPU time of each shard
 #   OUT (wrack-shards), WRACK (wrack), JOBS (all cores)
 set -euo pipefail
+if [ -n "${REVIEW:-}" ]; then
+    # ci/merge.sh repeats whatever a shard has not finished, so no marker is needed.
+    exec "${WRACK:-wrack}" review "$REVIEW" --shard "$1/$2" --resume ${JOBS:+--jobs "$JOBS"} --out "${OUT:-wrack-shards}/$1"
+fi
 scenarios=${SCENARIOS:-}
 [ -n "$scenarios${SYSTEM:-}" ] || scenarios=scenarios
 # Bash 3.2 takes an empty array for an unset variable, so this one is never empty.

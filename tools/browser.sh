@@ -44,6 +44,7 @@ done
 cp "$folder/day/brief.html" "$folder/gameday-brief.html"
 cp "$folder/day/report.html" "$folder/gameday-report.html"
 cp "$folder/day/postmortem.html" "$folder/gameday-postmortem.html"
+fails "$wrack" review docs/start/shop.toml --out "$folder/review" >/dev/null
 # The first step of this day is enough.
 awk '/^\[\[step]]/ && seen++ { exit } 1' scenarios/gamedays/on-call.toml >"$folder/on-call.toml"
 "$wrack" gameday run "$folder/on-call.toml" --out "$folder/on-call" >/dev/null
@@ -51,7 +52,7 @@ awk '/^\[\[step]]/ && seen++ { exit } 1' scenarios/gamedays/on-call.toml >"$fold
 export XDG_CONFIG_HOME=$folder/config XDG_DATA_HOME=$folder/data
 python3 tools/browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
     "$folder"/{stale-local-read,missed,check,sweep,curves,heat-maps,gameday-brief,gameday-report,gameday-postmortem}.html \
-    "$folder"/on-call/{dashboard,facilitator}-1.html "$folder/gate/index.html"
+    "$folder"/on-call/{dashboard,facilitator}-1.html "$folder/gate/index.html" "$folder/review/report.html"
 python3 -B tools/play_browser.py "$browser" "$folder/axe/package/axe.min.js" "$artifacts" \
     "$wrack" "$folder/play"
 python3 -B tools/jenkins_browser.py "$browser" "$artifacts" "$folder" \

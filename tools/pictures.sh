@@ -22,6 +22,10 @@ python3 "$tools/browser.py" --pictures chromium failover/reference/0/report.html
 WRACK_PROGRAM=wrack "$wrack" run architectures/shop-slow-payments --out . >/dev/null
 python3 "$tools/browser.py" --tall-picture chromium architectures/shop-slow-payments/reference/0/report.html "$pictures/architecture.png"
 
+cp "$tools/../docs/start/shop.toml" .
+WRACK_PROGRAM=wrack "$wrack" review shop.toml >/dev/null || [ $? = 1 ]
+python3 "$tools/browser.py" --pictures chromium wrack-review/report.html "$pictures/review.png"
+
 python3 -B "$tools/play_browser.py" --pictures chromium "$pictures" "$wrack" play
 
 for study in designs lease retries outbox; do

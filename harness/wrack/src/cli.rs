@@ -10,6 +10,7 @@ mod overrides;
 mod overview;
 mod play;
 mod results;
+mod review;
 mod runs;
 mod shared;
 mod values;
@@ -27,6 +28,7 @@ pub use new_files::{CiSystem, Init, New};
 pub use overrides::Overrides;
 pub use play::Play;
 pub use results::{Export, ExportKind, Regression, Replay, Shrink};
+pub use review::Review;
 pub use runs::{Gate, Keep, Matrix, Run, Sweep, VerifyDeterminism};
 pub use shared::{Format, Jobs, On, OnAgain, PLAYLIST, Running, SCENARIO, Scenarios, TableFormat};
 
@@ -42,6 +44,12 @@ pub struct Cli {
 pub enum Command {
     /// Run scenarios, check their guarantees, and write results and reports
     Run(Run),
+    /// Find the weak points of an architecture, and measure fixes for them
+    ///
+    /// The review makes each part hang, fail and slow down, loses replicas and replies, and checks the promises that the
+    /// structure implies. It reports one finding for each root cause, and the highest load that the architecture serves.
+    /// It exits with 1 if it has findings, and with 2 if it has none but is incomplete.
+    Review(Review),
     /// Check histories that another program recorded
     ///
     /// The verdict is unknown, with the reason, if the history lacks something that a guarantee needs, such as times,

@@ -27,6 +27,7 @@ mod references;
 mod replay;
 mod report;
 mod rerun;
+mod review;
 mod run;
 mod scoreboard;
 mod shrink;
@@ -49,6 +50,7 @@ use wrack_runner::{Catalogue, parallel};
 use crate::cli::{self, Cli, Command, Jobs};
 use crate::exit::{Exit, Failure};
 use crate::output::{preflight, print};
+pub use review::FILES as REVIEW_FILES;
 
 /// Parses the command line and runs the command.
 pub fn dispatch(designs: &Catalogue) -> Result<Exit, Failure> {
@@ -69,6 +71,7 @@ pub fn dispatch(designs: &Catalogue) -> Result<Exit, Failure> {
     preflight::verify_outputs(&cli.command)?;
     match cli.command {
         Command::Run(run) => run::run(designs, &run),
+        Command::Review(options) => review::review(designs, &options),
         Command::Check(options) => check::check(designs, &options),
         Command::List { what, words, format } => {
             list::list(designs, what, &words.join(" "), format)

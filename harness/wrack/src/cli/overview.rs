@@ -14,6 +14,7 @@ Start:
   explain    Explain one of them
 
 Test:
+  review     Find the weak points of an architecture, and measure fixes
   run        Run scenarios on a design or on real programs, and write a report
   sweep      Search a design or real programs for unknown bugs, or compare settings
   check      Check a history that another program recorded

@@ -213,6 +213,12 @@ pub struct Gate {
     /// Write a new baseline
     #[arg(long, value_name = "FILE", help_heading = "What passes")]
     pub write_baseline: Option<PathBuf>,
+    /// Also review each architecture without written faults, and fail on new or worse weak points
+    #[arg(long, help_heading = "What passes")]
+    pub review: bool,
+    /// Use the runs in the output folder of a review or its shard; can be repeated
+    #[arg(long, value_name = "DIR", requires = "review")]
+    pub runs_from: Vec<PathBuf>,
     /// Output folder for reports and unexpected runs
     #[arg(long, value_name = "DIR", default_value = "wrack-gate")]
     #[arg(help_heading = "Output")]

@@ -2,6 +2,7 @@
 
 mod baseline;
 mod parts;
+mod review;
 mod search;
 mod start;
 mod stored;
@@ -48,7 +49,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let baseline = options.baseline.as_deref().map(baseline::read).transpose()?;
     require_deterministic(options.on.engine)?;
     let designs = &with_engine(designs, options.on.engine)?;
-    let Parts { scenarios, paths, search, sweeps } = Parts::read(designs, options)?;
+    let Parts { scenarios, reviewed, paths, search, sweeps } = Parts::read(designs, options)?;
     folder.begin()?;
     if folder.has_earlier_gate() {
         start::verify(&scenarios, search.as_ref(), options)?;
@@ -61,6 +62,9 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
         swept_seeds: None,
     };
     let mut observed = job.run_scenarios(scenarios, &paths)?;
+    for scenario in &reviewed {
+        observed.push(review::observe(scenario, designs, options)?);
+    }
     if let Some(search) = search.as_ref().filter(|search| search.runs) {
         observed.push(job.search(search.case())?);
     }

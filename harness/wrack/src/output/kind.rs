@@ -33,6 +33,10 @@ pub enum Kind {
     Coverage,
     Functions,
     GameDay,
+    /// A design review as JSON and as Markdown, and its journal.
+    Review,
+    ReviewSummary,
+    ReviewRuns,
     /// The state of `wrack play`.
     #[cfg(feature = "play")]
     Session,
@@ -88,6 +92,9 @@ impl Kind {
             Self::Figures => has("scenario,variant,metric,seeds,"),
             Self::Coverage => starts("TN:SF:"),
             Self::Functions => has_keys(&["rule", "functions"]),
+            Self::Review => has_keys(&["wrack_version", "architecture", "failure_ns"]),
+            Self::ReviewSummary => starts("##wrackreview"),
+            Self::ReviewRuns => starts(r#"{"review_job":"#),
             Self::GameDay => has_keys(&["wrack_version", "playlist"]),
             #[cfg(feature = "play")]
             Self::Session => starts(r#"{"format":"wrack-session-"#),
@@ -131,6 +138,7 @@ impl Kind {
             | Self::Figures
             | Self::Coverage
             | Self::Functions => "part of a Wrack sweep",
+            Self::Review | Self::ReviewSummary | Self::ReviewRuns => "part of a Wrack review",
             Self::GameDay => "the result of a game day",
             #[cfg(feature = "play")]
             Self::Session => "a session of `wrack play`",

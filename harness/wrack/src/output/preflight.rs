@@ -7,6 +7,7 @@ use wrack_reports::Stylesheet;
 use super::Kind;
 use super::file::{verify, verify_folder, verify_replaceable};
 use crate::cli::{Command, Gameday, Maelstrom};
+use crate::commands::REVIEW_FILES;
 use crate::exit::Failure;
 use crate::results;
 
@@ -16,6 +17,7 @@ pub fn verify_outputs(command: &Command) -> Result<(), Failure> {
         Command::Run(run) if run.rehearse => verify_folder(&run.out),
         Command::Run(run) => folder(&run.out, &[SUMMARY]),
         Command::Maelstrom(Maelstrom::Test(test)) => folder(&test.out, &[SUMMARY]),
+        Command::Review(review) => folder(&review.out, &REVIEW_FILES),
         Command::Sweep(options) => sweep(&options.out),
         Command::Merge { out, .. } => sweep(out),
         Command::Gameday(Gameday::Run(run)) => {

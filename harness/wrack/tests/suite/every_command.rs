@@ -36,8 +36,8 @@ const STEPS: &[(&str, i32, &str)] = &[
     ("verify-determinism two.toml", 0, "two"),
 ];
 
-/// These commands need a game day, a web client or a program. The module of each has a quick test.
-const WITH_OWN_TESTS: [&str; 3] = ["gameday", "maelstrom", "play"];
+/// These commands need a game day, a web client, a program or an architecture. The module of each has a quick test.
+const WITH_OWN_TESTS: [&str; 4] = ["gameday", "maelstrom", "play", "review"];
 
 #[test]
 fn each_command_works_once() {

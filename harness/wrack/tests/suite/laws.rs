@@ -19,6 +19,7 @@ mod model;
 mod operated;
 mod queues;
 mod restarts;
+mod review;
 mod slos;
 mod timers;
 

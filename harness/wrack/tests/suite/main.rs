@@ -53,6 +53,7 @@ mod references;
 mod regressions;
 mod relations;
 mod results;
+mod review;
 mod scenarios;
 mod secrets;
 mod shown;

@@ -52,6 +52,9 @@ pub struct BaselineGroup {
     /// For the findings whose violations can be counted, their number in each seed that showed the finding.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub violations: BTreeMap<String, Vec<u64>>,
+    /// For the findings of a review: what each reaches, with the share of bad requests in millionths.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub extents: BTreeMap<String, BTreeMap<String, u64>>,
     /// Whether its findings list duplicates separately from losses. Earlier releases used one name for both.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub separates_too_many: bool,
@@ -91,6 +94,8 @@ impl Baseline {
                 let counted = group.seen.iter().filter(|(_, seen)| !seen.violations.is_empty());
                 let violations =
                     counted.map(|(name, seen)| (name.clone(), seen.violations.clone()));
+                let reaching = group.seen.iter().filter(|(_, seen)| !seen.extent.is_empty());
+                let extents = reaching.map(|(name, seen)| (name.clone(), seen.extent.clone()));
                 BaselineGroup {
                     scenario: group.scenario.clone(),
                     scenario_hash: group.scenario_hash.clone(),
@@ -101,6 +106,7 @@ impl Baseline {
                     separates_too_many: !findings.is_empty(),
                     findings,
                     violations: violations.collect(),
+                    extents: extents.collect(),
                     metrics: group.metrics.clone(),
                     by_seed: group
                         .metrics

@@ -16,6 +16,8 @@ pub struct Seen {
     pub seeds: Vec<u64>,
     /// The number of violations in each of them; empty if they were not counted.
     pub violations: Vec<u64>,
+    /// For a finding of a review: what it reaches, each with the share of bad requests in millionths.
+    pub extent: BTreeMap<String, u64>,
     /// The explanation from the first of them.
     pub text: String,
     /// The command that replays the first of them.

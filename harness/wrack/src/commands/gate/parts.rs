@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use wrack_review::has_own_faults;
 use wrack_runner::{Case, Catalogue};
 use wrack_scenario::{SEARCH, Scenario, System};
 use wrack_store::sweep::PLAN;
@@ -21,6 +22,8 @@ pub type Placed = (Catalogue, Vec<Scenario>);
 
 pub struct Parts {
     pub scenarios: Vec<Placed>,
+    /// The architectures among them that get a design review.
+    pub reviewed: Vec<Scenario>,
     /// The arguments that name them.
     pub paths: Vec<PathBuf>,
     pub search: Option<Search>,
@@ -67,7 +70,17 @@ impl Parts {
             scenarios
                 .push(reader.place(placement.clone(), files::find_all(&paths, &designs.names())?)?);
         }
-        let parts = Self { scenarios, paths, search, sweeps };
+        let mut reviewed = Vec::new();
+        for scenario in scenarios.iter().flat_map(|(_, all)| all).filter(|_| options.review) {
+            // The scenarios that the gate adds to an architecture have faults.
+            if scenario.architecture.is_some()
+                && !has_own_faults(scenario)
+                && scenario.operations.is_none()
+            {
+                reviewed.push(scenario.clone());
+            }
+        }
+        let parts = Self { scenarios, reviewed, paths, search, sweeps };
         parts.verify(options).map(|()| parts)
     }
 
@@ -80,6 +93,9 @@ impl Parts {
             }
             () if options.cpu_limit.is_some() && !searches => {
                 "--cpu-limit is for the general search of a system: give --system and no scenario"
+            }
+            () if options.review && self.reviewed.is_empty() => {
+                "--review needs an architecture without written faults: name the file that describes it"
             }
             () if only_judges && options.seeds.is_some() => {
                 "a sweep has its own seeds: leave out --seeds"

@@ -1,7 +1,7 @@
-//! Whether a finding of the baseline has grown: more seeds show it, or each of them has many more violations.
+//! Whether a finding of the baseline has grown: more seeds show it, each of them has many more violations, or it reaches further.
 
 use wrack_history::gate::{Measured, Unit};
-use wrack_plain_text::text::{count, counted};
+use wrack_plain_text::text::{count, counted, first_few, list};
 
 use super::Known;
 use crate::gate::baseline::BaselineGroup;
@@ -10,6 +10,9 @@ use crate::gate::observed::Observed;
 
 /// The significance level that all findings of a baseline share. Fisher's test is conservative, and fails less often.
 const FALSE_ALARMS: f64 = 0.02;
+
+/// A review's finding has grown if the share of bad requests anywhere has risen by this much, in millionths.
+const WIDER: u64 = 300_000;
 
 /// How a finding differs from the baseline.
 pub(super) struct Growth {
@@ -33,6 +36,9 @@ impl Recurrence<'_> {
     /// `None` if it is new, or has not changed.
     pub fn growth(&self, known: &Known<'_>) -> Option<Growth> {
         let Self { group, name, seeds, baseline, former_names } = *self;
+        if let Some(growth) = self.reach() {
+            return Some(growth);
+        }
         let of_former_names = || former_names.iter().map(|old| baseline.findings[*old]).sum();
         let seeds_before = baseline.findings.get(name).copied().unwrap_or_else(of_former_names);
         let seeds_before = seeds_before.min(baseline.seeds);
@@ -62,6 +68,24 @@ impl Recurrence<'_> {
         }
         // A guided search prefers the seeds that fail.
         Some(Growth { is_real: is_real && !group.is_guided, text })
+    }
+
+    /// `None` unless it is a finding of a review, and reaches much further than before. A wildcard in the policy does not make
+    /// a review's new finding a known one.
+    fn reach(&self) -> Option<Growth> {
+        let before = self.baseline.extents.get(self.name);
+        let share_before =
+            |name: &String| before.and_then(|all| all.get(name)).copied().unwrap_or(0);
+        let now = &self.group.seen.get(self.name)?.extent;
+        let is_new = before.is_none();
+        let wider =
+            now.iter().filter(|(name, share)| is_new || **share >= share_before(name) + WIDER);
+        let names = first_few(wider.map(|(name, _)| name.clone()), 4);
+        let is_known = !self.former_names.is_empty();
+        (is_known && !names.is_empty()).then(|| Growth {
+            is_real: true,
+            text: format!("worse than in the baseline for {}", list(&names)),
+        })
     }
 
     /// `None` unless the median failing seed has at least twice as many violations.
