@@ -4,11 +4,11 @@ mod candidates;
 
 use candidates::Candidate;
 use toml::{Table, Value};
-use wrack_history::action::is_action;
+use wrack_history::Run;
 use wrack_history::duration::{SECOND, format};
-use wrack_history::{Run, When};
 use wrack_plain_text::text;
 use wrack_reports::play::clock;
+use wrack_review::{correct_variant, is_part_of_system};
 use wrack_runner::Catalogue;
 use wrack_scenario::{Remarks, Scenario, Step, read, read_playlist, section_of, write};
 
@@ -81,14 +81,11 @@ pub fn generate(
     Ok(GeneratedDay { playlist: search.playlist(steps), incidents })
 }
 
-/// Actions that a metric starts, such as autoscalers, are part of the system.
 fn healthy(scenario: &Scenario) -> Scenario {
     let mut healthy = scenario.clone();
-    healthy.faults.retain(|entry| {
-        is_action(&entry.fault.kind) && matches!(entry.when, When::OnCondition { .. })
-    });
+    healthy.faults.retain(is_part_of_system);
     healthy.title = "A generated incident".into();
-    healthy.variants = vec![incident::correct_variant(scenario)];
+    healthy.variants = vec![correct_variant(scenario)];
     healthy.swarm = None;
     healthy.seed = None;
     healthy.stays_down.clear();

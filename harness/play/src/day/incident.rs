@@ -6,8 +6,9 @@ use wrack_history::catalogue::Lasting;
 use wrack_history::duration::SECOND;
 use wrack_history::{FaultKind, When};
 use wrack_reports::play::{Charts, clock};
+use wrack_review::correct_variant;
 use wrack_runner::{Case, Catalogue};
-use wrack_scenario::{Change, Exercise, Expectation, Scenario, Step};
+use wrack_scenario::{Change, Exercise, Scenario, Step};
 
 use crate::score::{Baseline, Score};
 use crate::stage::{Fit, Outcome, Rules, Stage};
@@ -155,18 +156,6 @@ pub(super) fn without_incident(stage: &Stage) -> Result<Outcome, Refusal> {
     });
     healthy.stays_down.clear();
     stage.run_instead(&healthy)
-}
-
-/// The variant `reference`, with the parameters of the scenario's first variant.
-pub(super) fn correct_variant(scenario: &Scenario) -> Expectation {
-    Expectation {
-        variant: "reference".into(),
-        anomaly: None,
-        misses: Default::default(),
-        share_per_million: 1_000_000,
-        follows: Vec::new(),
-        parameters: scenario.variants[0].parameters.clone(),
-    }
 }
 
 /// The first alert or complaint of the run without actions, or else the moment at which somebody notices a symptom.

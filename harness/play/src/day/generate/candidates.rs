@@ -1,10 +1,11 @@
 //! The faults that a generated day can have, and the actions that a responder might try against each.
 
 use toml::{Table, Value};
+use wrack_history::FaultKind;
 use wrack_history::action::Part;
 use wrack_history::digest::Digest;
 use wrack_history::sort::OrderBy;
-use wrack_history::{FaultKind, NodeIndex};
+use wrack_reports::review::Failure;
 use wrack_scenario::Scenario;
 
 use crate::moves::Move;
@@ -13,7 +14,7 @@ use crate::moves::Move;
 pub(super) struct Candidate {
     pub node: String,
     /// The position of the node's part in the architecture.
-    part: Option<usize>,
+    part: usize,
     pub kind: FaultKind,
     /// The keys of its `[[fault]]`.
     pub keys: Table,
@@ -26,48 +27,54 @@ pub(super) fn pick<T: Copy>(seed: u64, purpose: &str, values: &[T]) -> T {
     values[(Digest::of(&(seed, purpose)) % values.len() as u64) as usize]
 }
 
-/// Each kind of fault at each node that runs from the start, in an order that depends on the seed.
+/// The failures of a design review that one node can have, each at one node, in an order that depends on the seed.
 pub(super) fn faults(scenario: &Scenario, seed: u64) -> Vec<Candidate> {
+    let failures = wrack_review::plan::failures(scenario);
+    let mut all = Vec::from_iter(failures.iter().filter_map(|one| candidate(scenario, one, seed)));
+    all.order_by(|candidate| Digest::of(&(seed, &candidate.node, candidate.kind.name())));
+    all.dedup_by(|one, other| (&one.node, one.kind) == (&other.node, other.kind));
+    all
+}
+
+/// The seed picks the node, the start and the severity, so that a team cannot learn the days by heart.
+fn candidate(scenario: &Scenario, failure: &Failure, seed: u64) -> Option<Candidate> {
+    let architecture = scenario.architecture.as_ref()?;
+    let id = architecture.part_named(failure.part()?)?;
+    let part = architecture.part(id);
     let delay_ms = pick(seed, "delay", &[400, 800, 1_500, 3_000]);
     let percent = pick(seed, "share", &[30, 50, 80, 100]);
-    let kinds = [
-        (FaultKind::Crash, Some(("kills", "host".to_owned())), "lost its host".to_owned()),
-        (FaultKind::Pause, None, "hung, and answered nothing".into()),
-        (FaultKind::Partition, None, "was cut off from the network".into()),
-        (
+    let (kind, setting, predicate) = match failure {
+        Failure::ReplicaLost { .. } | Failure::PrimaryLost { .. } => {
+            (FaultKind::Crash, Some(("kills", "host".to_owned())), "lost its host".to_owned())
+        }
+        Failure::Hang { .. } => (FaultKind::Pause, None, "hung, and answered nothing".into()),
+        Failure::Split { .. } => {
+            (FaultKind::Partition, None, "was cut off from the network".into())
+        }
+        Failure::Slow { .. } => (
             FaultKind::SlowWorker,
             Some(("delay", format!("{delay_ms}ms"))),
             format!("took {delay_ms} ms longer for each request"),
         ),
-        (
+        Failure::Errors { .. } => (
             FaultKind::DownstreamFailure,
             Some(("share", format!("{percent}%"))),
             format!("failed {percent}% of its requests"),
         ),
-    ];
-    let at = format!("{}s", pick(seed, "start", &[10, 11, 12, 13, 14, 15]));
-    let parts = || scenario.architecture.iter().flat_map(|architecture| &architecture.parts);
-    let is_spare = |node: NodeIndex| {
-        parts().any(|part| part.nodes.contains(&node) && part.starts_as_spare(node))
+        _ => return None,
     };
-    let mut all = Vec::new();
-    for (node, index) in scenario.nodes.iter().zip(0..).filter(|(_, index)| !is_spare(*index)) {
-        for (kind, setting, predicate) in &kinds {
-            let common =
-                [("kind", kind.name().into()), ("target", node.to_string()), ("at", at.clone())];
-            let keys = common.into_iter().chain(setting.clone());
-            let keys = keys.map(|(key, value)| (key.to_owned(), Value::from(value))).collect();
-            all.push(Candidate {
-                node: node.to_string(),
-                part: parts().position(|part| part.nodes.contains(&index)),
-                kind: *kind,
-                keys,
-                predicate: predicate.clone(),
-            });
-        }
-    }
-    all.order_by(|candidate| Digest::of(&(seed, &candidate.node, candidate.kind.name())));
-    all
+    let running = Vec::from_iter(part.nodes.clone().filter(|node| !part.starts_as_spare(*node)));
+    // Nobody notices a store's idle replica, and its first node is usually the primary.
+    let index = match part.store() {
+        Some(store) => store.entries.start,
+        None => pick(seed, kind.name(), &running),
+    };
+    let node = architecture.nodes[usize::from(index)].to_string();
+    let at = format!("{}s", pick(seed, "start", &[10, 11, 12, 13, 14, 15]));
+    let common = [("kind", kind.name().into()), ("target", node.clone()), ("at", at)];
+    let keys = common.into_iter().chain(setting);
+    let keys = keys.map(|(key, value)| (key.to_owned(), Value::from(value))).collect();
+    Some(Candidate { node, part: id.0, kind, keys, predicate })
 }
 
 impl Candidate {
