@@ -270,7 +270,11 @@ impl<'a> Process<'a> {
         outgoing: &Outgoing,
     ) -> Answer {
         let function = &outgoing.request.function;
-        let _span = self.span(outgoing.served, to, || WaitKind::Call(function.clone()));
+        let _span = match outgoing.command {
+            // A consumer that waits for an event holds no worker.
+            Command::Receive { .. } => None,
+            _ => self.span(outgoing.served, to, || WaitKind::Call(function.clone())),
+        };
         let number = self.next_number.replace(self.next_number.get() + 1);
         let mut request = Request { client: self.id(), number, ..outgoing.request.clone() };
         let once = outgoing.once.get();

@@ -507,6 +507,15 @@ impl Words<'_> {
                 ),
                 "acknowledges a change that was not applied",
             ),
+            Finding::FailureIgnored { node, change, failed } => worded(
+                format!(
+                    "{} reported success for {}, although its call to {} had failed",
+                    name(node),
+                    what(change),
+                    name(failed)
+                ),
+                "ignores the failed call",
+            ),
             Finding::NotRecovered { node, change } => worded(
                 format!(
                     "{} had synced its disk after {}, but restarted without that change",

@@ -196,6 +196,8 @@ pub enum Finding {
     ReleasedEarly { node: NodeIndex, source: NodeIndex, change: u64 },
     /// It acknowledged the change, although no node applied it then or later.
     AcknowledgedInVain { node: NodeIndex, change: u64 },
+    /// It answered its caller with success, although its call to `failed` for the change had ended in an error.
+    FailureIgnored { node: NodeIndex, change: u64, failed: NodeIndex },
     /// It received the change, which never took effect.
     NeverApplied { node: NodeIndex, change: u64 },
     /// It sent the change to the `copy` before the change was refused.

@@ -39,6 +39,7 @@ mod leaders;
 mod lineage;
 mod merges;
 mod missed;
+mod optional;
 mod ordering;
 mod outage;
 mod outcomes;

@@ -9,7 +9,7 @@ use super::flow::{MessageId, StepId};
 use super::missed::Miss;
 use super::outage::Outage;
 use super::tracer::Tracer;
-use super::{conflicting, lineage, overwritten, queues, repeated, storage, unfinished};
+use super::{conflicting, lineage, optional, overwritten, queues, repeated, storage, unfinished};
 
 /// What the slice has established so far. `until` is the step in which the copy of the `node` lacked the change.
 #[derive(Clone, Copy)]
@@ -59,6 +59,7 @@ pub(super) fn first_match<'a>(
             &|| miss.fell_back(tracer),
         ]),
         Situation::Absent(miss) => first_of(&[
+            &|| optional::ignored_failure(tracer, miss.change),
             &|| miss.never_applied(tracer),
             &|| miss.acknowledged_in_vain(tracer),
         ]),
@@ -98,6 +99,7 @@ pub(super) fn first_match<'a>(
         ]),
         Situation::NeverFinished(miss) => first_of(&[
             &|| queues::dead_letter(tracer, miss.change),
+            &|| optional::ignored_failure(tracer, miss.change),
             &|| miss.deposed(tracer),
             &|| miss.lost_in_takeover(tracer, u64::MAX),
             &|| miss.acknowledged_in_vain(tracer),

@@ -194,7 +194,10 @@ pub(super) fn follow(
         } else {
             Repeat::TwoSenders(senders[0], senders[1])
         });
-        if !flow.is_server(senders[1]) || upstream.is_none_or(|[one, other]| one.0 == other.0) {
+        let is_origin = upstream.is_none_or(|[one, other]| {
+            one.0 == other.0 || are_separate_steps(tracer, [one.1, other.1])
+        });
+        if !flow.is_server(senders[1]) || is_origin {
             tracer.show_sending(earlier, id);
             let lost = flow[earlier].replies.iter().find(|reply| flow[**reply].arrival().is_none());
             if let Some(reply) = lost {
@@ -345,6 +348,18 @@ fn inputs(
     };
     let later = input(steps[1], None)?;
     Some([input(steps[0], Some(later.0))?, later])
+}
+
+/// Whether a service of an architecture made the second call as the next step of its request, such as a publish to another
+/// topic, and not as a retry.
+fn are_separate_steps(tracer: &Tracer<'_>, [earlier, later]: [MessageId; 2]) -> bool {
+    let flow = tracer.flow;
+    let sender = flow[later].from;
+    let is_success =
+        |reply: MessageId| flow[reply].call == Some(earlier) && !flow[reply].is_error();
+    flow.timeline.part_of(sender).is_some()
+        && flow.is_server(sender)
+        && flow[flow[later].sent].message().is_some_and(is_success)
 }
 
 /// Whether two requests for the same thing differ in what their receiver could recognise them by.

@@ -25,6 +25,7 @@ pub(super) fn suspects(finding: &Finding, events: &[Event]) -> Vec<NodeIndex> {
         Finding::CommittedOldTerm { node, .. }
         | Finding::Contradicted { node, .. }
         | Finding::Deposed { node, .. }
+        | Finding::FailureIgnored { node, .. }
         | Finding::HalfDone { node, .. }
         | Finding::IgnoredDiskError { node, .. }
         | Finding::LogsDiffer { node, .. }

@@ -168,7 +168,9 @@ impl Flow<'_> {
                 self.timeline.part_of(self[reply].from) != self.timeline.part_of(visit.node)
             });
         if is_service && !self.timeline.run.functions.only_reads(operation) {
-            return single.rfind(|reply| !self.timeline.is_cache(self[*reply].from));
+            let last = single.rfind(|reply| !self.timeline.is_cache(self[*reply].from));
+            // It has not passed on an error that it has ignored.
+            return last.filter(|reply| self[*reply].is_error() == self[visit.reply].is_error());
         }
         let last =
             single.next_back().filter(|reply| self[visit.answered].message() == Some(*reply))?;
