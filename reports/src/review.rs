@@ -8,6 +8,7 @@ mod outline;
 mod page;
 mod words;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -118,8 +119,12 @@ pub struct RecoveryLimit {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Note {
-    /// Parts other than services that have one node, and that some endpoint needs.
+    /// The stores that have one node, and such caches as some endpoint needs.
     SingleNodes { parts: Vec<SmolStr> },
+    /// The callers and callees of the calls that can wait for ever.
+    NoTimeout { calls: BTreeSet<[SmolStr; 2]> },
+    /// Requests succeed although their changes to these parts have failed.
+    OptionalChange { endpoint: SmolStr, parts: Vec<SmolStr> },
     /// A caller gives up while its callee still waits for a change. The caller is absent for users.
     OutlastingCall {
         caller: Option<SmolStr>,
@@ -132,8 +137,8 @@ pub enum Note {
     ErrorAfterChange { endpoint: SmolStr, parts: Vec<SmolStr> },
     /// Health checks or ejection removed every replica of a service whose workers were all busy.
     BusyReplicasRemoved { service: SmolStr },
-    /// Circuit breakers or health checks kept calls away for this long after a failure had ended.
-    SlowReturn { failure: Failure, ns: u64 },
+    /// Circuit breakers or health checks kept calls away for this long after a failure had ended, or until the run did.
+    SlowReturn { failure: Failure, ns: u64, is_endless: bool },
     /// It appeared in one seed, but not in the others.
     Unconfirmed { weakness: Weakness, failure: Failure },
 }

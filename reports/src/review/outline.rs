@@ -172,7 +172,7 @@ pub(super) fn capacity(review: &Review) -> Vec<String> {
         count => format!(". It must also meet the file's {}", counted(count, "SLOs")),
     };
     lines.push(format!(
-        "A load counts if at most 1% of the requests are bad, no part is 95% busy, and consumers keep up{slos}. The file's load is {}.",
+        "A load counts if at most 1% of the requests are bad (5% of any endpoint's), no part is 95% busy, and consumers keep up{slos}. The file's load is {}.",
         rate(review.rate_per_kilosecond)
     ));
     lines

@@ -63,10 +63,11 @@ fn title(weakness: &Weakness, symptoms: &[Symptom]) -> String {
     let endpoints = list(BTreeSet::from_iter(symptoms.iter().flat_map(|one| one.endpoints.keys())));
     let data = list(BTreeSet::from_iter(symptoms.iter().flat_map(|symptom| &symptom.data)));
     let parts = BTreeSet::from_iter(symptoms.iter().filter_map(|symptom| symptom.failure.part()));
-    let parts = match (parts.len(), weakness) {
-        (..=NAMED_MAX, _) => list(parts),
-        (count, Weakness::Spreads { .. }) => format!("any of {count} parts"),
-        (count, _) => format!("each of {count} parts"),
+    let parts = match weakness {
+        Weakness::Spreads { .. } if parts.len() > NAMED_MAX => {
+            format!("any of {} parts", parts.len())
+        }
+        _ => list(parts),
     };
     match weakness {
         Weakness::Unhealthy => "The system falls short even without a fault".into(),
@@ -263,6 +264,16 @@ impl Display for Note {
                 let parts = text::list(&Vec::from_iter(parts.iter().map(SmolStr::to_string)));
                 write!(f, "Single points of failure, each with one node: {parts}.")
             }
+            Self::NoTimeout { calls } => {
+                let calls =
+                    list(calls.iter().map(|[caller, callee]| format!("{caller} → {callee}")));
+                write!(f, "Calls without a timeout: {calls}.")
+            }
+            Self::OptionalChange { endpoint, parts } => write!(
+                f,
+                "A request to {endpoint} succeeds even if it cannot change {}, and nothing makes up for that.",
+                list(parts)
+            ),
             Self::OutlastingCall { caller, patience_ns, service, callee, timeout_ns } => {
                 let who =
                     caller.as_ref().map_or("users give".into(), |part| format!("{part} gives"));
@@ -282,9 +293,10 @@ impl Display for Note {
                 f,
                 "When all workers of {service} are busy, its callers take every replica out of rotation."
             ),
-            Self::SlowReturn { failure, ns } => write!(
+            Self::SlowReturn { failure, ns, is_endless } => write!(
                 f,
-                "After {failure}, breakers or health checks keep requests failing for another {}.",
+                "After {failure}, breakers or health checks keep requests failing for {}another {}.",
+                if *is_endless { "at least " } else { "" },
                 short_duration(ns.next_multiple_of(SECOND))
             ),
             Self::Unconfirmed { weakness, failure } => {

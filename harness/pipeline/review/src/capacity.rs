@@ -6,7 +6,7 @@ use toml::Value;
 use wrack_architecture::PartKind;
 use wrack_history::SmolStr;
 use wrack_history::duration::SECOND;
-use wrack_reports::review::{Capacity, Failure, LoadLimit, RecoveryLimit, Resource};
+use wrack_reports::review::{Capacity, Failure, LoadLimit, RecoveryLimit, Requests, Resource};
 
 use crate::experiment::{self, Timing};
 use crate::keys::{Setting, table};
@@ -26,6 +26,8 @@ const LENGTH_NS_MIN: u64 = 3 * SECOND;
 const LENGTH_NS_MAX: u64 = 30 * SECOND;
 /// The share of bad requests that a good load may add, in millionths.
 const BAD_MAX: u64 = 10_000;
+/// The same for the requests of any one endpoint.
+const ENDPOINT_BAD_MAX: u64 = 50_000;
 /// Consumers keep up if 99% of the events take effect within this time.
 const EVENT_LAG: &str = "1s";
 /// A lag needs this long to reach that limit under a slight overload.
@@ -33,6 +35,9 @@ const LAG_LENGTH_NS_MIN: u64 = 8 * SECOND;
 /// A part stalls for this time, and the system then has the next time to recover.
 const STALL_NS: u64 = 2 * SECOND;
 const RECOVERY_NS: u64 = 5 * STALL_NS;
+
+/// How much of each part's workers and rate limit a run has used, in millionths.
+type Usage = BTreeMap<Resource, u64>;
 
 /// One search. Its failure is the condition under which the load must be served.
 struct Search {
@@ -60,7 +65,8 @@ impl Reviewer<'_> {
         let own_rate = self.subject.rate_per_kilosecond();
         let highest = (FACTOR_MAX * own_rate).min(COSTLY_RATE).max(COSTLY_FACTOR_MAX * own_rate);
         let criteria = self.criteria()?;
-        let first = next_guess(own_rate, &self.results[&Failure::None]).min(highest);
+        let usage = self.usage(&self.results[&Failure::None], self.timing);
+        let first = next_guess(own_rate, &usage).min(highest);
         let mut all_up = [Search::new(Failure::None, first, highest)];
         let utilisation = self.search(&mut all_up, &criteria)?;
         let [Search { limit: all_up, .. }] = all_up;
@@ -161,11 +167,13 @@ impl Reviewer<'_> {
                     self.refuse(&search.failure, format!("at a higher load, {reason}"));
                     return None;
                 }
-                let shortage = self.shortage(search, &seen, criteria);
+                let rate = search.next_rate.expect("it has just been tried");
+                let usage = self.usage(&seen, timing(&search.failure, rate, criteria));
+                let shortage = self.shortage(&search.failure, rate, &seen, &usage, criteria);
                 if shortage.is_none() {
                     utilisation.clone_from(&seen.utilisation);
                 }
-                search.advance(&seen, shortage);
+                search.advance(&usage, shortage);
             }
         }
     }
@@ -173,10 +181,7 @@ impl Reviewer<'_> {
     fn job_at(&self, failure: &Failure, rate: u64, criteria: &[Criterion]) -> Job {
         let subject = &self.subject;
         let is_stall = matches!(failure, Failure::Hang { .. });
-        let timing = match is_stall {
-            true => Timing::quick(STALL_NS, RECOVERY_NS + SECOND),
-            false => steady_timing(rate, criteria),
-        };
+        let timing = timing(failure, rate, criteria);
         // Promises are not judged here, but they would make the run wait for its backlog.
         let is_promise = |setting: &&Setting| setting.path.iter().any(|name| name == "promises");
         let mut settings =
@@ -209,46 +214,64 @@ impl Reviewer<'_> {
         self.job_with(subject, &settings, timing)
     }
 
+    fn usage(&self, seen: &Observation, timing: Timing) -> Usage {
+        let workers = seen
+            .utilisation
+            .iter()
+            .map(|(part, share)| (Resource::Workers { part: part.clone() }, u64::from(*share)));
+        let rate_limits = self.subject.parts().filter_map(|part| {
+            let allowed = part.admission.rate_per_kilosecond?
+                * part.nodes.len() as u64
+                * (timing.failure_ns() / SECOND);
+            Some((
+                Resource::RateLimit { part: part.name.clone() },
+                seen.attempts(&part.name) * 1_000 * 1_000_000 / allowed,
+            ))
+        });
+        workers.chain(rate_limits).collect()
+    }
+
     /// What was lacking in a run; `None` if the load was served well.
     fn shortage(
         &self,
-        search: &Search,
+        failure: &Failure,
+        rate: u64,
         seen: &Observation,
+        usage: &Usage,
         criteria: &[Criterion],
     ) -> Option<LoadLimit> {
-        if matches!(search.failure, Failure::Hang { .. }) {
+        if matches!(failure, Failure::Hang { .. }) {
             let is_late = seen.endpoints.values().any(|served| served.outage_ns > RECOVERY_NS);
             return is_late.then(LoadLimit::default);
         }
-        let usual =
-            self.results[&Failure::None].requests().failed_per_million().min(rules::LINGERING);
-        let requests = seen.requests();
-        let has_bad_requests =
-            requests.bad() >= BAD_REQUESTS_MIN && requests.bad_per_million() > 2 * usual + BAD_MAX;
+        let healthy = &self.results[&Failure::None];
+        let is_worse = |requests: Requests, usual: Requests, most: u64| {
+            let usual = usual.failed_per_million().min(rules::LINGERING);
+            requests.bad() >= BAD_REQUESTS_MIN && requests.bad_per_million() > 2 * usual + most
+        };
+        let has_bad_requests = is_worse(seen.requests(), healthy.requests(), BAD_MAX)
+            || seen.endpoints.iter().any(|(name, served)| {
+                is_worse(served.whole, healthy.served(name).whole, ENDPOINT_BAD_MAX)
+            });
         let missed = criteria.iter().zip(&seen.slos).find(|(_, slo)| slo.met == Some(false));
         // A short run can get fewer requests than its rate by chance, which must not hide a saturated part.
-        let rate = search.next_rate.expect("it has just been tried");
-        let during = steady_timing(rate, criteria).during();
+        let during = timing(failure, rate, criteria).during();
         let expected = rate * (during.end - during.start) / 1_000 / SECOND;
         let arrived: u64 = seen.endpoints.values().map(|served| served.during.all).sum();
-        let is_saturated = seen.utilisation.values().any(|share| {
-            u64::from(*share) * expected.max(arrived)
-                >= u64::from(SATURATED_PER_MILLION) * arrived.max(1)
+        let is_saturated = usage.values().any(|share| {
+            share * expected.max(arrived) >= u64::from(SATURATED_PER_MILLION) * arrived.max(1)
         });
         if !has_bad_requests && missed.is_none() && !is_saturated {
             return None;
         }
         let exhausted = || seen.strained.iter().filter(|resource| resource.is_capacity());
         let queue = missed.and_then(|(criterion, _)| criterion.queue.clone());
-        let busiest = seen
-            .utilisation
-            .iter()
-            .max_by_key(|(_, share)| **share)
-            .filter(|(_, share)| **share >= 700_000);
+        let busiest =
+            usage.iter().max_by_key(|(_, share)| **share).filter(|(_, share)| **share >= 700_000);
         let bottleneck = rules::deepest_of(self.subject.routes.values(), exhausted())
             .or(exhausted().next().cloned())
             .or(queue.map(|queue| Resource::Consumers { queue }))
-            .or(busiest.map(|(part, _)| Resource::Workers { part: part.clone() }));
+            .or(busiest.map(|(resource, _)| resource.clone()));
         Some(LoadLimit {
             bottleneck,
             missed_slo: missed.map(|(_, slo)| slo.name.clone()),
@@ -263,7 +286,7 @@ impl Search {
         Self { failure, limit, bad_rate: None, next_rate: Some(first_rate), highest_rate, runs: 0 }
     }
 
-    fn advance(&mut self, seen: &Observation, shortage: Option<LoadLimit>) {
+    fn advance(&mut self, usage: &Usage, shortage: Option<LoadLimit>) {
         let rate = self.next_rate.take().expect("it has just been tried");
         self.runs += 1;
         match shortage {
@@ -277,7 +300,7 @@ impl Search {
         let good = self.limit.rate_per_kilosecond;
         let next = match self.bad_rate {
             None if matches!(self.failure, Failure::Hang { .. }) => self.highest_rate,
-            None => next_guess(rate, seen).max(rounded(rate + rate / 8)).min(self.highest_rate),
+            None => next_guess(rate, usage).max(rounded(rate + rate / 8)).min(self.highest_rate),
             Some(bad) if 10 * bad <= 11 * good => return,
             Some(bad) if good == 0 => rounded(if self.runs == 1 { bad * 2 / 3 } else { bad / 3 }),
             Some(bad) => rounded((good * bad).isqrt()),
@@ -287,7 +310,10 @@ impl Search {
     }
 }
 
-fn steady_timing(rate: u64, criteria: &[Criterion]) -> Timing {
+fn timing(failure: &Failure, rate: u64, criteria: &[Criterion]) -> Timing {
+    if matches!(failure, Failure::Hang { .. }) {
+        return Timing::quick(STALL_NS, RECOVERY_NS + SECOND);
+    }
     let has_lags = criteria.iter().any(|criterion| criterion.queue.is_some());
     let least_ns = if has_lags { LAG_LENGTH_NS_MIN } else { LENGTH_NS_MIN };
     let length_ns = (REQUESTS * 1_000 * SECOND / rate).clamp(least_ns, LENGTH_NS_MAX);
@@ -295,9 +321,9 @@ fn steady_timing(rate: u64, criteria: &[Criterion]) -> Timing {
 }
 
 /// A little less than the load at which the busiest part of a run would be saturated.
-fn next_guess(rate: u64, seen: &Observation) -> u64 {
-    let busiest = seen.utilisation.values().max().copied().unwrap_or(0);
-    rounded(rate * 900_000 / u64::from(busiest).max(1_000))
+fn next_guess(rate: u64, usage: &Usage) -> u64 {
+    let busiest = usage.values().max().copied().unwrap_or(0);
+    rounded(rate * 900_000 / busiest.max(1_000))
 }
 
 /// Keeps two significant digits.

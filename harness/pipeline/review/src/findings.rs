@@ -148,12 +148,19 @@ impl Reviewer<'_> {
     pub(crate) fn explain(&mut self, findings: &mut [Finding]) {
         let job = |finding: &Finding| {
             let broken = self.broken_promises(&finding.weakness, &finding.symptoms[0]);
-            let codes = broken.map(|promise| promise.code.clone()).collect();
-            self.job_with(&self.subject, &self.settings_of(finding), self.timing).explaining(codes)
+            let broken = broken.flat_map(|promise| {
+                promise
+                    .data
+                    .iter()
+                    .map(|data| [promise.code.clone(), self.subject.owner_of(data).name.clone()])
+            });
+            self.job_with(&self.subject, &self.settings_of(finding), self.timing)
+                .explaining(broken.collect())
         };
         let jobs = findings.iter().map(job).collect();
         for (finding, seen) in findings.iter_mut().zip(self.run(Stage::Confirmation, jobs)) {
             let Some(seen) = seen else { continue };
+            finding.example = seen.example.or(finding.example.take());
             finding.cause = seen.cause;
             finding.guess = seen.guess;
         }

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_architecture::{PartId, PartKind};
 use wrack_history::SmolStr;
 use wrack_history::sort::OrderBy;
-use wrack_reports::review::{Failure, Finding, Fix, Requests, SideEffect, Symptom, Weakness};
+use wrack_reports::review::{Failure, Finding, Fix, Harm, Requests, SideEffect, Symptom, Weakness};
 
 use crate::keys::Setting;
 use crate::observation::{BAD_REQUESTS_MIN, Observation};
@@ -80,10 +80,26 @@ impl Reviewer<'_> {
             let harm = rules.harm(&finding.weakness, symptom, seen);
             let percent = 100 * harm.size() / symptom.harm.size().max(1);
             // The requests that do need the failing part stay bad, whatever the change.
-            let is_gone = !rules.symptoms(&symptom.failure, seen).contains_key(&finding.weakness);
+            let is_gone = self.is_gone(finding, symptom, &rules.symptoms(&symptom.failure, seen));
             if is_gone && percent <= 80 { percent / 4 } else { percent }
         });
         Some(left.sum::<u64>() / probes.len() as u64)
+    }
+
+    /// Whether a symptom is absent after a change, and has not merely got another cause.
+    fn is_gone(
+        &self,
+        finding: &Finding,
+        symptom: &Symptom,
+        after: &BTreeMap<Weakness, Symptom>,
+    ) -> bool {
+        let before = self.rules().symptoms(&symptom.failure, &self.results[&symptom.failure]);
+        let replaces_it = |(weakness, other): (&Weakness, &Symptom)| {
+            matches!((symptom.harm, other.harm), (Harm::Requests(_), Harm::Requests(_)))
+                && !before.contains_key(weakness)
+                && other.endpoints.keys().any(|name| symptom.endpoints.contains_key(name))
+        };
+        !after.contains_key(&finding.weakness) && !after.iter().any(replaces_it)
     }
 
     /// Whether no more calls fail without faults, including optional calls, which a tiny timeout or limit would disable.
@@ -151,7 +167,9 @@ impl Reviewer<'_> {
             seen.map_or(symptom.harm, |seen| rules.harm(&finding.weakness, symptom, seen))
         };
         let remains = |symptom: &&Symptom| {
-            symptoms.get(&symptom.failure).is_none_or(|all| all.contains_key(&finding.weakness))
+            symptoms
+                .get(&symptom.failure)
+                .is_none_or(|after| !self.is_gone(finding, symptom, after))
         };
         let mut side_effects = Vec::new();
         for (failure, after) in &results {

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use wrack_explain::picture;
 use wrack_history::account::{Outcome, Subject as Checked};
 use wrack_history::digest::Digest;
+use wrack_history::gate::Measured;
+use wrack_history::run::Slo;
 use wrack_history::{Anomaly, Run, SmolStr};
 use wrack_plain_text::cause;
 use wrack_runner::{Case, RunRequest, determinism, result};
@@ -41,9 +43,12 @@ pub struct Job {
     seed: u64,
     timing: Timing,
     yardsticks: Arc<Yardsticks>,
-    /// Whether to test Wrack's guesses, and to explain an anomaly with one of these codes. That takes further runs.
-    explained: Option<Vec<SmolStr>>,
+    /// Whether to test Wrack's guesses, and to explain an anomaly that breaks one of these promises. That takes further runs.
+    explained: Option<Vec<Broken>>,
 }
+
+/// The code of a promise, and a part whose data it is about.
+pub(crate) type Broken = [SmolStr; 2];
 
 impl Job {
     pub(crate) fn new(
@@ -66,8 +71,8 @@ impl Job {
         Self { seed, ..self }
     }
 
-    pub(crate) fn explaining(self, codes: Vec<SmolStr>) -> Self {
-        Self { explained: Some(codes), ..self }
+    pub(crate) fn explaining(self, broken: Vec<Broken>) -> Self {
+        Self { explained: Some(broken), ..self }
     }
 
     /// Jobs with the same digest have the same observation.
@@ -96,9 +101,10 @@ impl Job {
         let mut run = result::describe(&request, judged);
         let mut observation = Observation::of(scenario, &run, self.timing, &self.yardsticks);
         observation.promises = promises;
-        if let Some(codes) = &self.explained {
+        if let Some(broken) = &self.explained {
             observation.guess = guess(&run, &observation);
-            observation.cause = explain(case, &mut run, codes);
+            (observation.example, observation.cause) =
+                explain(case, &mut run, broken).unwrap_or_default();
         }
         observation
     }
@@ -106,9 +112,12 @@ impl Job {
 
 /// Why the run has withdrawn a missed SLO or a broken promise.
 fn guess(run: &Run, observation: &Observation) -> Option<String> {
-    let is_over_limit = |slo: &&wrack_history::run::Slo| {
-        slo.met.is_none()
-            && slo.measured.zip(slo.limit).is_some_and(|(it, limit)| it.number > limit)
+    let is_over_limit = |slo: &&Slo| {
+        // An SLO with few samples has no verdict whatever the guesses are.
+        let is_missed = |(measured, limit): (Measured, u64)| {
+            measured.number > limit && measured.events >= wrack_metrics::EVENTS_MIN
+        };
+        slo.met.is_none() && slo.measured.zip(slo.limit).is_some_and(is_missed)
     };
     let slos = run.slos.iter().filter(is_over_limit).map(|slo| (slo.name.clone(), Checked::Slo));
     let broken = observation.promises.iter().filter(|promise| promise.violations > 0);
@@ -121,10 +130,22 @@ fn guess(run: &Run, observation: &Observation) -> Option<String> {
     withdrawn?.reason.clone()
 }
 
-fn explain(case: Case<'_>, run: &mut Run, codes: &[SmolStr]) -> Option<String> {
-    let is_wanted = |anomaly: &&Anomaly| codes.contains(&anomaly.code);
+/// The headline and the cause of one anomaly.
+fn explain(
+    case: Case<'_>,
+    run: &mut Run,
+    broken: &[Broken],
+) -> Option<(Option<String>, Option<String>)> {
+    let is_wanted = |anomaly: &&Anomaly| {
+        let wrong_part = anomaly.conflict.as_ref().and_then(|conflict| conflict.part.as_ref());
+        broken
+            .iter()
+            .any(|[code, part]| *code == anomaly.code && wrong_part.is_none_or(|it| it == part))
+    };
     run.anomalies().find(is_wanted)?;
     run.picture = picture::draw(case, run);
-    let account = &cause::of(run, run.anomalies().find(is_wanted)?)?.account;
-    (!account.is_unexplained).then(|| account.summary.clone())
+    let anomaly = run.anomalies().find(is_wanted)?;
+    let account =
+        cause::of(run, anomaly).map(|cause| &cause.account).filter(|it| !it.is_unexplained);
+    Some((Some(anomaly.headline()), account.map(|account| account.summary.clone())))
 }

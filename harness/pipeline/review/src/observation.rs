@@ -54,6 +54,8 @@ pub struct Observation {
     pub(crate) backlogs: BTreeMap<SmolStr, u64>,
     pub(crate) promises: Vec<JudgedPromise>,
     pub(crate) slos: Vec<JudgedSlo>,
+    /// The anomaly that a job was to explain, and its cause.
+    pub(crate) example: Option<String>,
     pub(crate) cause: Option<String>,
     pub(crate) guess: Option<String>,
     /// Only the run without faults has it.
@@ -175,11 +177,22 @@ impl Observation {
             .find(|calls| calls.caller == caller && calls.callee == callee && calls.count > 0)
     }
 
+    /// The calls to a part, without the repetitions that earlier callers caused.
+    pub(crate) fn distinct_calls(&self, part: &str) -> u64 {
+        self.calls_to(part).map(|calls| calls.distinct).sum()
+    }
+
+    pub(crate) fn attempts(&self, part: &str) -> u64 {
+        self.calls_to(part).map(|calls| calls.attempts).sum()
+    }
+
     /// The attempts that reached a part, for each hundred distinct calls.
     pub(crate) fn attempts_per_hundred(&self, part: &str) -> u64 {
-        let calls = self.calls.iter().filter(|calls| calls.callee == part);
-        let distinct: u64 = calls.clone().map(|calls| calls.distinct).sum();
-        100 * calls.map(|calls| calls.attempts).sum::<u64>() / distinct.max(1)
+        100 * self.attempts(part) / self.distinct_calls(part).max(1)
+    }
+
+    fn calls_to(&self, part: &str) -> impl Iterator<Item = &Calls> {
+        self.calls.iter().filter(move |calls| calls.callee == part)
     }
 }
 

@@ -14,8 +14,9 @@ use crate::subject::changed;
 
 const LOST_WRITES: &str = "no-lost-writes";
 const LOST_UPDATES: &str = "no-lost-updates";
-/// An SLO needs 100 requests to be met, so the load goes on until its endpoint has about this many, within the next limit for all.
-const SAMPLES: u64 = 140;
+const ALL_OR_NOTHING: &str = "all-or-nothing";
+/// The load goes on until an SLO has about this many samples, within the next limit for all requests.
+const SAMPLES: u64 = wrack_metrics::EVENTS_MIN * 7 / 5;
 const REQUESTS_MAX: u64 = 30_000;
 
 impl Reviewer<'_> {
@@ -40,7 +41,7 @@ impl Reviewer<'_> {
             _ => false,
         };
         let additions = self.subject.additions.iter().filter(|one| !is_other_promise(one));
-        let mut settings = Vec::from_iter(additions.cloned());
+        let mut settings = Vec::from_iter(additions.filter_map(|one| self.narrowed(one, finding)));
         for (owner, keys) in keys::endpoints(&changed(&self.subject.keys, &settings)) {
             let promises = keys.get("promises").and_then(Value::as_table).into_iter().flatten();
             let names = promises.map(|(name, _)| match name.as_str() {
@@ -52,8 +53,7 @@ impl Reviewer<'_> {
                 .extend(others.map(|name| Setting::at(&owner, &format!("promises.{name}"), false)));
         }
         let slo = slo(self.rules(), &finding.weakness, symptom);
-        let end_ns = slo.as_ref().map_or(0, |(_, end_ns)| *end_ns).max(self.timing.end_ns);
-        let timing = Timing { end_ns, ..self.timing };
+        let timing = slo.as_ref().map_or(self.timing, |(_, timing)| *timing);
         settings.extend(experiment::settings(&self.subject, &symptom.failure, timing));
         let mut slos = Vec::from_iter(slo.map(|(keys, _)| Value::from(keys)));
         if finding.weakness == Weakness::Unhealthy {
@@ -62,26 +62,41 @@ impl Reviewer<'_> {
         settings.extend((!slos.is_empty()).then(|| Setting::new("slo", slos)));
         settings
     }
+
+    /// An implied promise without the data that other findings are about.
+    fn narrowed(&self, addition: &Setting, finding: &Finding) -> Option<Setting> {
+        let mut addition = addition.clone();
+        let is_group = addition.path.last().is_some_and(|name| name == ALL_OR_NOTHING);
+        let Some(names) = addition.value.as_array_mut().filter(|_| !is_group) else {
+            return Some(addition);
+        };
+        let written = keys::get(&self.subject.keys, &addition.path).and_then(Value::as_array);
+        let is_wrong = |name: &str| finding.promises.iter().any(|promise| promise.data[0] == name);
+        names.retain(|name| {
+            name.as_str().is_some_and(is_wrong) || written.is_some_and(|list| list.contains(name))
+        });
+        (!names.is_empty()).then_some(addition)
+    }
 }
 
-/// The SLO that a symptom misses, and the time until which it needs load.
-fn slo(rules: Rules<'_>, weakness: &Weakness, symptom: &Symptom) -> Option<(Table, u64)> {
+/// The SLO that a symptom misses, and a timing that gives it enough samples.
+fn slo(rules: Rules<'_>, weakness: &Weakness, symptom: &Symptom) -> Option<(Table, Timing)> {
     let seen = &rules.results[&symptom.failure];
-    let (metric, part, limit) = match symptom.harm {
+    let mut timing = rules.timing;
+    let (metric, part, time, limit) = match symptom.harm {
         Harm::Violations(_) => return None,
         Harm::Requests(_) | Harm::Outage { .. } => return of_requests(rules, weakness, symptom),
         Harm::Attempts(_) => {
-            ("retry-amplification", symptom.failure.part()?, (STORM_PER_HUNDRED as i64).into())
+            let part = symptom.failure.part()?;
+            let rate = seen.distinct_calls(part) * 1_000 * SECOND / timing.failure_ns();
+            timing =
+                Timing::new(sampling_ns(rules, rate).max(timing.failure_ns()), timing.failure_ns());
+            ("retry-amplification", part, timing.whole(), (STORM_PER_HUNDRED as i64).into())
         }
         Harm::Backlog(longest) => {
             let (part, _) = seen.backlogs.iter().find(|(_, backlog)| **backlog == longest)?;
-            ("utilisation", part, percent(SATURATED_PER_MILLION).into())
+            ("utilisation", part, timing.late(), percent(SATURATED_PER_MILLION).into())
         }
-    };
-    let time = if matches!(symptom.harm, Harm::Backlog(_)) {
-        rules.timing.late()
-    } else {
-        rules.timing.whole()
     };
     let keys = [
         ("metric", metric.into()),
@@ -89,11 +104,23 @@ fn slo(rules: Rules<'_>, weakness: &Weakness, symptom: &Symptom) -> Option<(Tabl
         ("during", format!("{}..{}", format(time.start), format(time.end)).into()),
         ("at_most", limit),
     ];
-    Some((table(keys), time.end))
+    Some((table(keys), timing))
+}
+
+/// How long it takes to collect enough samples at a rate.
+fn sampling_ns(rules: Rules<'_>, per_kilosecond: u64) -> u64 {
+    let time_for =
+        |count: u64, per_kilosecond: u64| (count * 1_000).div_ceil(per_kilosecond) * SECOND;
+    time_for(SAMPLES, per_kilosecond)
+        .min(time_for(REQUESTS_MAX, rules.subject.rate_per_kilosecond()))
 }
 
 /// It allows half of the bad requests that the worst endpoint had, and none after an outage should have ended.
-fn of_requests(rules: Rules<'_>, weakness: &Weakness, symptom: &Symptom) -> Option<(Table, u64)> {
+fn of_requests(
+    rules: Rules<'_>,
+    weakness: &Weakness,
+    symptom: &Symptom,
+) -> Option<(Table, Timing)> {
     let seen = &rules.results[&symptom.failure];
     let timing = rules.timing;
     let is_outage = matches!(symptom.harm, Harm::Outage { .. });
@@ -113,11 +140,7 @@ fn of_requests(rules: Rules<'_>, weakness: &Weakness, symptom: &Symptom) -> Opti
         _ => timing.whole(),
     };
     let (_, rate) = rules.subject.endpoint_rates().find(|(name, _)| *name == endpoint)?;
-    let seconds_for =
-        |requests: u64, per_kilosecond: u64| (requests * 1_000).div_ceil(per_kilosecond);
-    let seconds = seconds_for(SAMPLES, rate)
-        .min(seconds_for(REQUESTS_MAX, rules.subject.rate_per_kilosecond()));
-    let end_ns = time.end.max(time.start + seconds * SECOND);
+    let end_ns = time.end.max(time.start + sampling_ns(rules, rate));
     let requests = (rate * ((end_ns - time.start) / SECOND) / 1_000).max(1);
     let usual = rules.yardsticks.get(endpoint)?;
     let share = match weakness {
@@ -131,5 +154,5 @@ fn of_requests(rules: Rules<'_>, weakness: &Weakness, symptom: &Symptom) -> Opti
         ("during", format!("{}..{}", format(time.start), format(end_ns)).into()),
         ("at_most", percent((share / 1_000 * 1_000).min(990_000) as u32).into()),
     ];
-    Some((table(keys), end_ns))
+    Some((table(keys), Timing { end_ns: end_ns.max(timing.end_ns), ..timing }))
 }

@@ -15,6 +15,8 @@ pub struct Hop {
     pub parent: Option<usize>,
     /// Whether the request is meant to fail if this call does. A cache of other data is never needed.
     pub is_needed: bool,
+    /// Whether its step, or one that has led to it, is `optional`.
+    pub is_optional: bool,
     /// How many times one request makes it in sequence.
     pub repeats: u64,
 }
@@ -33,7 +35,13 @@ pub fn of(architecture: &Architecture) -> Routes {
     let route = |name: &SmolStr| {
         let mut walker = Walker { architecture, hops: Vec::new() };
         for entry in &architecture.entries {
-            let start = Position { part: *entry, parent: None, is_needed: true, repeats: 1 };
+            let start = Position {
+                part: *entry,
+                parent: None,
+                is_needed: true,
+                is_optional: false,
+                repeats: 1,
+            };
             walker.endpoint(start, name);
         }
         let entries = architecture.entries.iter().map(|id| architecture.part(*id).name.clone());
@@ -77,6 +85,7 @@ struct Position {
     part: PartId,
     parent: Option<usize>,
     is_needed: bool,
+    is_optional: bool,
     repeats: u64,
 }
 
@@ -95,6 +104,7 @@ impl Walker<'_> {
     fn step(&mut self, outer: Position, step: &Step) {
         let at = Position {
             is_needed: outer.is_needed && !step.is_optional,
+            is_optional: outer.is_optional || step.is_optional,
             repeats: outer.repeats * u64::from(step.repeat),
             ..outer
         };
@@ -134,6 +144,7 @@ impl Walker<'_> {
                 call: call.clone(),
                 parent: at.parent,
                 is_needed,
+                is_optional: at.is_optional,
                 repeats: at.repeats,
             });
             if let Verb::Endpoint(name) = &call.verb {

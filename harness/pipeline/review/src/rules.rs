@@ -70,7 +70,6 @@ pub(crate) fn is_about_lost_node(weakness: &Weakness) -> bool {
             | Weakness::NeedsReplica { .. }
             | Weakness::NoHeadroom { .. }
             | Weakness::DeadReplicaKept
-            | Weakness::SingleReplica
     )
 }
 

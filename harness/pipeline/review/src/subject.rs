@@ -117,6 +117,11 @@ impl Subject {
         self.parts().find(|part| part.name == name).expect("no fix removes a part")
     }
 
+    /// The part that has a table, a topic or an endpoint, such as `db.orders`.
+    pub(crate) fn owner_of(&self, name: &str) -> &Part {
+        self.part(name.split_once('.').map_or(name, |(part, _)| part))
+    }
+
     pub(crate) fn rate_per_kilosecond(&self) -> u64 {
         self.scenario.workload.rate_per_kilosecond
     }

@@ -89,11 +89,14 @@ impl Reviewer<'_> {
             if weaknesses.any(|weakness| matches!(weakness, Weakness::Outlasts { .. })) {
                 return None;
             }
-            let outages_ns =
-                rules.late_endpoints(failure, seen).map(|name| seen.served(name).outage_ns);
-            Some((outages_ns.max()?, failure))
+            let late = rules.late_endpoints(failure, seen).map(|name| seen.served(name));
+            Some((late.map(|served| (served.outage_ns, served.is_endless)).max()?, failure))
         });
-        outages.max().map(|(ns, failure)| Note::SlowReturn { failure: failure.clone(), ns })
+        outages.max().map(|((ns, is_endless), failure)| Note::SlowReturn {
+            failure: failure.clone(),
+            ns,
+            is_endless,
+        })
     }
 
     fn gaps(&self, promises: &BTreeMap<Promise, bool>) -> Vec<Gap> {

@@ -19,13 +19,14 @@ use wrack_scenario::{Bound, Objective, Scenario, metric_of};
 pub use self::ages::oldest_ages;
 pub use self::catalogue::ALL;
 pub use self::contributors::{Contributor, ContributorKind};
+pub use self::counts::{DUPLICATE_REVERTS, REVERTS};
 pub use self::delays::Delay;
+pub use self::observed::EVENTS_MIN;
 pub use self::profile::{BadRequest, Flow, LateChange, Profile};
 pub use self::recovery::recovery_ns;
 pub use self::samples::{Fold, Plotted, Samples};
 pub use self::spans::Spans;
 pub use self::visibility::is_derived_from_reads;
-pub use counts::{DUPLICATE_REVERTS, REVERTS};
 
 use self::budget::Spending;
 use self::caches::Caches;

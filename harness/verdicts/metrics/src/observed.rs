@@ -7,7 +7,7 @@ use wrack_plain_text::text::{count, counted, percent_beside, share_used};
 use wrack_scenario::Bound;
 
 /// The minimum number of events for judging a share or a quantile.
-pub(super) const EVENTS_MIN: u64 = 100;
+pub const EVENTS_MIN: u64 = 100;
 
 /// The value of a metric, and the number of events that it is based on.
 pub(super) enum Observed {

@@ -124,6 +124,7 @@ impl Menu<'_> {
         let limits = self.limits(links);
         let breakers = self.set(links, "breaker", breaker());
         vec![
+            self.timeouts_of_optional_steps(links),
             timeouts.clone(),
             limits.clone(),
             [timeouts.clone(), breakers].concat(),
@@ -282,29 +283,41 @@ impl Menu<'_> {
         self.finding.failing_parts().into_iter().flat_map(|part| self.links_to(part)).collect()
     }
 
-    /// A timeout for each call that has none, or a longer one.
     fn timeouts(&self, links: &Links) -> Vec<Setting> {
+        let timeout =
+            |link: &Link| Some(self.set(&[link.clone()].into(), "timeout", self.timeout(link)?));
+        links.iter().filter_map(timeout).flatten().collect()
+    }
+
+    /// The steps that need the same callee keep their patience. Without such steps, `timeouts` says the same more briefly.
+    fn timeouts_of_optional_steps(&self, links: &Links) -> Vec<Setting> {
+        let shared = links & &self.links(|hop| hop.is_needed);
+        let optional = self.steps().into_iter().filter(|step| step.has("optional"));
+        let timeout = |step: WrittenStep<'_>| {
+            let link = shared.get(&[step.service().into(), step.part().into()])?;
+            Some(step.set("timeout", self.timeout(link)?))
+        };
+        optional.filter_map(timeout).collect()
+    }
+
+    /// A timeout for a call that has none, or a longer one.
+    fn timeout(&self, [caller, callee]: &Link) -> Option<String> {
         let has_regions = !self.subject.scenario.regions.is_empty();
         let least_ns = if has_regions { REGIONAL_TIMEOUT_NS_MIN } else { TIMEOUT_NS_MIN };
-        let timeout = |link: &Link| {
-            let [caller, callee] = link;
-            // A balancer has one timeout for all its targets.
-            let is_balancer = matches!(self.subject.part(caller).kind, PartKind::Balancer(_));
-            let calls = self
-                .healthy
-                .calls
-                .iter()
-                .filter(|one| one.caller == *caller && (is_balancer || one.callee == *callee));
-            let longest_ns =
-                calls.filter(|calls| calls.count > 0).map(|calls| calls.longest_ns).max()?;
-            let timeout_ns = round_up((TIMEOUT_FACTOR * longest_ns).max(least_ns));
-            let mut hops = self.subject.routes.values().flat_map(|route| route.hops_to(callee));
-            let is_shorter = hops.any(|hop| {
-                hop.caller == *caller && hop.call.policy.retries.timeout_ns > timeout_ns
-            });
-            is_shorter.then(|| self.set(&[link.clone()].into(), "timeout", format(timeout_ns)))
-        };
-        links.iter().filter_map(timeout).flatten().collect()
+        // A balancer has one timeout for all its targets.
+        let is_balancer = matches!(self.subject.part(caller).kind, PartKind::Balancer(_));
+        let calls = self
+            .healthy
+            .calls
+            .iter()
+            .filter(|one| one.caller == *caller && (is_balancer || one.callee == *callee));
+        let longest_ns =
+            calls.filter(|calls| calls.count > 0).map(|calls| calls.longest_ns).max()?;
+        let timeout_ns = round_up((TIMEOUT_FACTOR * longest_ns).max(least_ns));
+        let mut hops = self.subject.routes.values().flat_map(|route| route.hops_to(callee));
+        let is_shorter = hops
+            .any(|hop| hop.caller == *caller && hop.call.policy.retries.timeout_ns > timeout_ns);
+        is_shorter.then(|| format(timeout_ns))
     }
 
     /// A bulkhead for each call. It leaves the caller at least one worker.

@@ -16,7 +16,7 @@ const CONFLICT_RETRIES: i64 = 3;
 pub(super) fn candidates(menu: &Menu<'_>, flaw: Flaw, place: &SmolStr) -> Vec<Vec<Setting>> {
     let steps = menu.steps();
     let data = menu.finding.data();
-    let part_of = |name: &str| menu.subject.part(name.split('.').next().unwrap_or(name));
+    let part_of = |name: &str| menu.subject.owner_of(name);
     let is_changed = |step: &&WrittenStep<'_>| {
         // A step can name the only table of a store by the name of that store.
         let is_it = |name: &&SmolStr| step.target == *name || step.target == part_of(name).name;
@@ -46,7 +46,13 @@ pub(super) fn candidates(menu: &Menu<'_>, flaw: Flaw, place: &SmolStr) -> Vec<Ve
                 .filter(|(_, keys)| keys.get("polls").is_some());
             let locks =
                 Vec::from_iter(pollers.map(|(path, _)| Setting::at(&path, "skip_locked", true)));
-            vec![keys, all_keys, locks]
+            // Keys do nothing for a user who resubmits without one.
+            let path = keys::below(&[], ["client", "key"]);
+            let has_own = menu.subject.has(&path);
+            let of_users =
+                Vec::from_iter(has_own.then(|| Setting { path, value: "unique".into() }));
+            let with_users = |keys: &[Setting]| [keys, &of_users].concat();
+            vec![keys.clone(), with_users(&keys), all_keys.clone(), with_users(&all_keys), locks]
         }
         Flaw::LostWrites => {
             let synchronous = of_place("replication", "sync".into());
@@ -132,9 +138,7 @@ fn outboxes(menu: &Menu<'_>, steps: &[WrittenStep<'_>], queue: &str) -> Vec<Sett
         calls.remove(position.parse().ok()?);
         let is_store = |step: &&mut Value| {
             let target = step.get("write").and_then(Value::as_str);
-            target.is_some_and(|name| {
-                menu.subject.part(name.split('.').next().unwrap_or(name)).store().is_some()
-            })
+            target.is_some_and(|name| menu.subject.owner_of(name).store().is_some())
         };
         let write = calls.iter_mut().flat_map(statements).find(is_store)?;
         write.as_table_mut()?.insert("outbox".into(), publish.target.into());
