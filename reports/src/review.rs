@@ -17,7 +17,8 @@ use wrack_history::service_map::ServiceMap;
 
 pub use failure::Failure;
 pub use finding::{
-    Change, Finding, Fix, Flaw, Harm, Origin, Promise, Resource, SideEffect, Symptom, Weakness,
+    Change, Finding, Fix, Flaw, Harm, Origin, Promise, Remainder, Resource, SideEffect, Symptom,
+    Weakness,
 };
 pub use human::text as human;
 pub use markdown::page as markdown;

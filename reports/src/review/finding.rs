@@ -16,6 +16,8 @@ pub struct Finding {
     pub symptoms: Vec<Symptom>,
     /// How many seeds of that scenario showed it, and how many ran.
     pub seeds: [u64; 2],
+    /// Its harm in the other seeds that showed it.
+    pub further_harms: Vec<Harm>,
     /// The promises that were broken.
     pub promises: Vec<Promise>,
     /// The first anomaly, or the SLOs that were missed.
@@ -189,10 +191,25 @@ pub struct Fix {
     pub after: Vec<Harm>,
     /// In how many of those experiments the weakness still shows.
     pub remaining: usize,
+    /// Another reason for which the same requests are then bad.
+    pub remainder: Option<Remainder>,
     /// The number of experiments that were repeated with the changes.
     pub replayed: usize,
     /// What got worse in them, the most serious first. With any of these, the fix is a trade-off.
     pub side_effects: Vec<SideEffect>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum Remainder {
+    Weakness {
+        weakness: Weakness,
+        symptom: Symptom,
+    },
+    /// Users call the replicas of this part directly, and so also a dead one.
+    UserFailover {
+        part: SmolStr,
+    },
 }
 
 /// A new value for one key.

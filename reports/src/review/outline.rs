@@ -1,7 +1,7 @@
 //! What a review says, in the order in which all its forms say it.
 
 use super::words::{list, rate};
-use super::{Failure, Finding, Fix, Review};
+use super::{Failure, Finding, Fix, Harm, Review};
 use crate::text::{self, counted, short_duration};
 
 /// A field shows this many experiments or side effects.
@@ -98,15 +98,13 @@ pub(super) fn of_finding(finding: &Finding) -> Vec<Field> {
         true => format!("{promise} (implied by the structure)"),
         false => promise.to_string(),
     });
-    let [shown, tried] = finding.seeds;
-    let seeds = (shown < tried || tried == 1).then(|| format!("{shown} of {tried} showed it"));
     let mut fields = vec![
         Field::excerpt("when", &finding.symptoms, "experiments"),
         Field::new("breaks", promises),
         Field::new("example", &finding.example),
         Field::new("cause", &finding.cause),
         Field::new("guess", &finding.guess),
-        Field::new("seeds", seeds),
+        Field::new("seeds", seeds(finding)),
     ];
     match (&finding.fix, finding.fixes_tried) {
         (Some(fix), _) => fields.extend(of_fix(finding, fix)),
@@ -122,13 +120,31 @@ pub(super) fn of_finding(finding: &Finding) -> Vec<Field> {
     fields
 }
 
-fn of_fix(finding: &Finding, fix: &Fix) -> [Field; 3] {
+/// How the other seeds differed, if they did.
+fn seeds(finding: &Finding) -> Option<String> {
+    let [shown, tried] = finding.seeds;
+    let first = finding.symptoms[0].harm;
+    let differs = |other: &Harm| {
+        matches!(other, Harm::Requests(_))
+            && other.size().max(first.size()) > 2 * other.size().min(first.size())
+    };
+    if finding.further_harms.iter().any(differs) {
+        return Some(format!(
+            "{shown} of {tried} showed it; the others had {}",
+            list(&finding.further_harms)
+        ));
+    }
+    (shown < tried || tried == 1).then(|| format!("{shown} of {tried} showed it"))
+}
+
+fn of_fix(finding: &Finding, fix: &Fix) -> [Field; 4] {
     let mut pairs = finding.symptoms.iter().zip(&fix.after);
     let halved = pairs.find(|(symptom, after)| 2 * after.size() <= symptom.harm.size());
     let (shown, after) = halved.unwrap_or((&finding.symptoms[0], &fix.after[0]));
     let mut effects = vec![format!("{}: {} → {after}", shown.failure, shown.harm)];
     match (finding.symptoms.len(), fix.remaining) {
         (1, 0) => {}
+        (1, _) if fix.remainder.is_some() => {}
         (1, _) => effects.push("it is smaller, but remains".into()),
         (2, 0) => effects.push("gone in both experiments".into()),
         (all, 0) => effects.push(format!("gone in all {all} experiments")),
@@ -143,6 +159,7 @@ fn of_fix(finding: &Finding, fix: &Fix) -> [Field; 3] {
     [
         Field::code(label, &fix.changes),
         Field::new("effect", effects),
+        Field::new("left", &fix.remainder),
         Field::excerpt("worse", &fix.side_effects, "results"),
     ]
 }

@@ -7,8 +7,8 @@ use wrack_history::SmolStr;
 use wrack_history::duration::SECOND;
 
 use super::{
-    Change, Failure, Finding, Flaw, Gap, Harm, LoadLimit, Note, Origin, Promise, Requests,
-    Resource, SideEffect, Symptom, Weakness,
+    Change, Failure, Finding, Flaw, Gap, Harm, LoadLimit, Note, Origin, Promise, Remainder,
+    Requests, Resource, SideEffect, Symptom, Weakness,
 };
 use crate::text::{self, counted, percent, short_duration};
 
@@ -114,7 +114,7 @@ fn title(weakness: &Weakness, symptoms: &[Symptom]) -> String {
             format!("Requests to {endpoints} do not survive the loss of {region}")
         }
         Weakness::NoFailover { store } => {
-            format!("The store {store} has replicas, but does not recover from losing its primary")
+            format!("Requests to {endpoints} do not recover when {store} loses its primary")
         }
         Weakness::NeedsReplica { store } => {
             format!("Requests to {endpoints} fail while a replica of {store} is down")
@@ -236,6 +236,21 @@ impl Display for SideEffect {
     }
 }
 
+impl Display for Remainder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Weakness { weakness, symptom } => {
+                let title = title(weakness, std::slice::from_ref(symptom));
+                write!(f, "{} ({})", uncapitalised(&title), symptom.harm)
+            }
+            Self::UserFailover { part } => write!(
+                f,
+                "users still call the dead replica of {part}, because no balancer is in front of it"
+            ),
+        }
+    }
+}
+
 /// No title begins with a name.
 fn uncapitalised(title: &str) -> String {
     title[..1].to_lowercase() + &title[1..]
@@ -262,7 +277,7 @@ impl Display for Note {
         match self {
             Self::SingleNodes { parts } => {
                 let parts = text::list(&Vec::from_iter(parts.iter().map(SmolStr::to_string)));
-                write!(f, "Single points of failure, each with one node: {parts}.")
+                write!(f, "Stores and caches with only one node: {parts}.")
             }
             Self::NoTimeout { calls } => {
                 let calls =

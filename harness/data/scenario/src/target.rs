@@ -141,11 +141,18 @@ pub(crate) fn named<'a>(
         }
         return Some(members);
     }
-    let judged = name.and_then(|name| match scope.nodes_of(&name) {
-        Some(members) => Ok(members),
-        None => scope.member(&name, item.span()).map(|()| vec![name]),
-    });
+    let judged =
+        name.and_then(|name| match scope.nodes_of(&name).or_else(|| only_node(&name, scope)) {
+            Some(members) => Ok(members),
+            None => scope.member(&name, item.span()).map(|()| vec![name]),
+        });
     judged.map_err(|mistake| findings.report(mistake)).ok()
+}
+
+/// `api-1` also names the only node of `api`, so that a fault hits one node however many replicas there are.
+fn only_node(name: &str, scope: &Scope) -> Option<Vec<SmolStr>> {
+    let part = name.strip_suffix("-1")?;
+    scope.nodes_of(part).filter(|nodes| scope.has_architecture && *nodes == [part])
 }
 
 fn table(mut fields: Fields, scope: &Scope) -> Option<Target> {

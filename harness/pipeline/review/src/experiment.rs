@@ -146,6 +146,10 @@ fn fault(subject: &Subject, failure: &Failure, timing: Timing) -> Option<Table> 
         Failure::Slow { delay_ns, .. } => {
             table([("kind", "slow-worker".into()), ("delay", format(*delay_ns).into())])
         }
+        // The scenario must still lose only one replica after the team has added more.
+        Failure::ReplicaLost { part } if subject.part(part).nodes.len() == 1 => {
+            crash(format!("{part}-1").into())
+        }
         Failure::ReplicaLost { part } => {
             let has_primary =
                 subject.part(part).store().is_some_and(|store| store.is_primary_replica());

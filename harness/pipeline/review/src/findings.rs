@@ -72,6 +72,7 @@ impl Reviewer<'_> {
             weakness,
             symptoms,
             seeds: [1, 1],
+            further_harms: Vec::new(),
             cause: None,
             guess: None,
             fixes_tried: None,
@@ -133,7 +134,9 @@ impl Reviewer<'_> {
             let Some(seen) = seen.filter(|seen| seen.refusal.is_none()) else { continue };
             let symptoms = self.rules().symptoms(failure, &seen);
             for finding in findings.iter_mut().filter(|one| one.symptoms[0].failure == *failure) {
-                finding.seeds[0] += u64::from(symptoms.contains_key(&finding.weakness));
+                let again = symptoms.get(&finding.weakness);
+                finding.further_harms.extend(again.map(|symptom| symptom.harm));
+                finding.seeds[0] += u64::from(again.is_some());
                 finding.seeds[1] += 1;
             }
         }

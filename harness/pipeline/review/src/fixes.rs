@@ -13,11 +13,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_architecture::{PartId, PartKind};
 use wrack_history::SmolStr;
 use wrack_history::sort::OrderBy;
-use wrack_reports::review::{Failure, Finding, Fix, Harm, Requests, SideEffect, Symptom, Weakness};
+use wrack_reports::review::{
+    Failure, Finding, Fix, Harm, Remainder, Requests, SideEffect, Symptom, Weakness,
+};
 
 use crate::keys::Setting;
 use crate::observation::{BAD_REQUESTS_MIN, Observation};
-use crate::rules::{Results, Rules};
+use crate::rules::{Results, Rules, SUFFERS};
 use crate::subject::Subject;
 use crate::{Reviewer, Stage, experiment};
 
@@ -80,7 +82,7 @@ impl Reviewer<'_> {
             let harm = rules.harm(&finding.weakness, symptom, seen);
             let percent = 100 * harm.size() / symptom.harm.size().max(1);
             // The requests that do need the failing part stay bad, whatever the change.
-            let is_gone = self.is_gone(finding, symptom, &rules.symptoms(&symptom.failure, seen));
+            let is_gone = self.is_gone(rules, finding, symptom, seen);
             if is_gone && percent <= 80 { percent / 4 } else { percent }
         });
         Some(left.sum::<u64>() / probes.len() as u64)
@@ -89,17 +91,39 @@ impl Reviewer<'_> {
     /// Whether a symptom is absent after a change, and has not merely got another cause.
     fn is_gone(
         &self,
+        rules: Rules<'_>,
         finding: &Finding,
         symptom: &Symptom,
-        after: &BTreeMap<Weakness, Symptom>,
+        seen: &Observation,
     ) -> bool {
-        let before = self.rules().symptoms(&symptom.failure, &self.results[&symptom.failure]);
-        let replaces_it = |(weakness, other): (&Weakness, &Symptom)| {
-            matches!((symptom.harm, other.harm), (Harm::Requests(_), Harm::Requests(_)))
-                && !before.contains_key(weakness)
-                && other.endpoints.keys().any(|name| symptom.endpoints.contains_key(name))
+        !rules.symptoms(&symptom.failure, seen).contains_key(&finding.weakness)
+            && self.remainder(rules, symptom, seen).is_none()
+    }
+
+    /// A new reason for which the endpoints of a symptom have bad requests after a change.
+    fn remainder(
+        &self,
+        rules: Rules<'_>,
+        symptom: &Symptom,
+        seen: &Observation,
+    ) -> Option<Remainder> {
+        let Symptom { failure, endpoints, harm: Harm::Requests(_), .. } = symptom else {
+            return None;
         };
-        !after.contains_key(&finding.weakness) && !after.iter().any(replaces_it)
+        if let Failure::ReplicaLost { part } = failure
+            && rules.depends_on_users(part)
+            && seen.requests().bad_per_million() >= SUFFERS
+        {
+            return Some(Remainder::UserFailover { part: part.clone() });
+        }
+        let before = self.rules().symptoms(failure, &self.results[failure]);
+        let replaces_it = |(weakness, other): &(Weakness, Symptom)| {
+            matches!(other.harm, Harm::Requests(_))
+                && !before.contains_key(weakness)
+                && other.endpoints.keys().any(|name| endpoints.contains_key(name))
+        };
+        let (weakness, symptom) = rules.symptoms(failure, seen).into_iter().find(replaces_it)?;
+        Some(Remainder::Weakness { weakness, symptom })
     }
 
     /// Whether no more calls fail without faults, including optional calls, which a tiny timeout or limit would disable.
@@ -159,27 +183,29 @@ impl Reviewer<'_> {
         failures.extend(planned.filter(|failure| !self.results.contains_key(failure)));
         let results = self.repeat(subject, failures.iter())?;
         let rules = Rules { subject, results: &results, ..self.rules() };
-        let symptoms = BTreeMap::from_iter(
-            results.iter().map(|(failure, seen)| (failure, rules.symptoms(failure, seen))),
-        );
+
         let harm_after = |symptom: &Symptom| {
             let seen = results.get(&symptom.failure);
             seen.map_or(symptom.harm, |seen| rules.harm(&finding.weakness, symptom, seen))
         };
         let remains = |symptom: &&Symptom| {
-            symptoms
+            results
                 .get(&symptom.failure)
-                .is_none_or(|after| !self.is_gone(finding, symptom, after))
+                .is_none_or(|seen| !self.is_gone(rules, finding, symptom, seen))
         };
         let mut side_effects = Vec::new();
         for (failure, after) in &results {
-            side_effects.extend(self.side_effects(failure, after, &symptoms[failure]));
+            side_effects.extend(self.side_effects(failure, after, &rules.symptoms(failure, after)));
         }
         side_effects.order_by(severity);
         Some(Fix {
             changes: settings.iter().map(|setting| origin::change(self.written, setting)).collect(),
             after: finding.symptoms.iter().map(harm_after).collect(),
             remaining: finding.symptoms.iter().filter(remains).count(),
+            remainder: finding
+                .symptoms
+                .iter()
+                .find_map(|one| self.remainder(rules, one, results.get(&one.failure)?)),
             replayed: results.len(),
             side_effects,
         })

@@ -8,7 +8,7 @@ use wrack_reports::review::{Finding, Harm, Symptom, Weakness};
 use crate::Reviewer;
 use crate::experiment::{self, Timing};
 use crate::keys::{self, Setting, table};
-use crate::observation::SATURATED_PER_MILLION;
+use crate::observation::{SATURATED_PER_MILLION, Yardstick};
 use crate::rules::{self, Rules, STORM_PER_HUNDRED};
 use crate::subject::changed;
 
@@ -142,7 +142,11 @@ fn of_requests(
     let (_, rate) = rules.subject.endpoint_rates().find(|(name, _)| *name == endpoint)?;
     let end_ns = time.end.max(time.start + sampling_ns(rules, rate));
     let requests = (rate * ((end_ns - time.start) / SECOND) / 1_000).max(1);
-    let usual = rules.yardsticks.get(endpoint)?;
+    // An overloaded system has no yardsticks.
+    let usual = rules
+        .yardsticks
+        .get(endpoint)
+        .unwrap_or(&Yardstick { slow_ns: crate::SLOW_NS, failed_per_million: 0 });
     let share = match weakness {
         Weakness::Unhealthy => rules::LINGERING / 2,
         _ => bad(endpoint) * 1_000_000 / 2 / requests + 2 * usual.failed_per_million,

@@ -167,10 +167,7 @@ impl Rules<'_> {
             }
             Failure::ReplicaLost { part } => {
                 let lasting = all_of(self.lost_replica(part, seen), LINGERING);
-                let is_entry = self.subject.routes.values().any(|route| route.is_entry(part));
-                match (is_entry && plan::replicas(self.subject.part(part)) > 1, lasting.is_empty())
-                {
-                    // How users find another replica is outside the architecture.
+                match (self.depends_on_users(part), lasting.is_empty()) {
                     (true, _) => Vec::new(),
                     (false, true) => {
                         let threshold = LOST_TRAFFIC_NS * 1_000_000 / self.timing.failure_ns();
@@ -321,6 +318,12 @@ impl Rules<'_> {
         let crashed = self.subject.parts().filter(|part| has_crashed(&part.name));
         let starts_ns = crashed.filter_map(|part| Some(part.service()?.start_ns));
         self.timing.grace_ns() + starts_ns.max().unwrap_or(0)
+    }
+
+    /// Whether users call the replicas of a part directly. How they find another replica is outside the architecture.
+    pub fn depends_on_users(&self, part: &str) -> bool {
+        self.subject.routes.values().any(|route| route.is_entry(part))
+            && plan::replicas(self.subject.part(part)) > 1
     }
 
     fn is_cache(&self, part: &str) -> bool {

@@ -108,9 +108,8 @@ impl Reviewer<'_> {
         }
         let untested = promises.iter().filter(|(_, has_verdict)| !**has_verdict);
         gaps.extend(untested.map(|(promise, _)| Gap::Promise { promise: promise.clone() }));
-        let architecture = self.subject.architecture();
-        let entries = architecture.entries.iter().map(|id| architecture.part(*id));
-        let replicated = entries.filter(|part| plan::replicas(part) > 1);
+        let replicated =
+            self.subject.parts().filter(|part| self.rules().depends_on_users(&part.name));
         gaps.extend(replicated.map(|part| Gap::UserFailover { part: part.name.clone() }));
         let planned = plan::failures(&self.subject.scenario);
         if !planned.iter().any(|failure| matches!(failure, Failure::RegionLost { .. })) {
