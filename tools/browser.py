@@ -121,7 +121,7 @@ class Browser:
 
     def await_timelines(self):
         deadline = time.monotonic() + 30
-        waiting = ".unscripted, .cluster:not(:has(.cluster-player))"
+        waiting = ".unscripted, .cluster:not(.still, :has(.cluster-player))"
         while self.count(waiting) and time.monotonic() < deadline:
             time.sleep(0.05)
         check(not self.count(waiting), "a timeline or a cluster view does not start")

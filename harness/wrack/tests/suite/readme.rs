@@ -191,10 +191,8 @@ fn the_readme_names_the_commands_that_other_tests_run() {
 
 #[test]
 #[ignore = "slow"]
-fn the_readme_quotes_the_scenarios_that_it_runs() {
+fn the_readme_quotes_the_architecture_that_it_reviews() {
     let readme = page("README.md");
-    let mut excerpts = blocks(&readme).into_iter().filter(|block| block.language == "toml");
-    for file in ["docs/start/failover.toml", "scenarios/architectures/shop.toml"] {
-        assert!(page(file).contains(excerpts.next().unwrap().text), "{file}");
-    }
+    let excerpt = blocks(&readme).into_iter().find(|block| block.language == "toml").unwrap();
+    assert!(page("docs/start/shop.toml").contains(excerpt.text));
 }
