@@ -9,7 +9,7 @@ use std::path::{Component, Path, PathBuf};
 
 use wrack_history::{Catalogue, ScenarioKind, shell, text};
 use wrack_scenario::folder::{self, has_scenarios};
-use wrack_scenario::{Diagnostics, Given, SEARCH, Scenario, nearest, search};
+use wrack_scenario::{Diagnostics, Given, Opened, SEARCH, Scenario, nearest, search};
 
 mod aliases;
 
@@ -67,17 +67,23 @@ impl Source {
         }
     }
 
-    /// The text of a file that a scenario takes values from.
+    /// The file or folder that a scenario takes values from.
     ///
     /// Errors: its path and the reason.
-    pub fn imported_text(&self) -> std::result::Result<String, String> {
+    pub fn imported(&self) -> std::result::Result<Opened, String> {
         let path = self.path();
-        let text = match self {
+        let opened = match self {
             Self::File(_) if is_pipe(path) => Err(Error::other("not a regular file")),
-            Self::File(_) => read_text(path),
-            _ => self.text(),
+            Self::File(_) if path.is_dir() => file_names(path).map(Opened::Folder),
+            Self::File(_)
+                if path.metadata().is_ok_and(|data| data.len() > IMPORT_MEBIBYTES_MAX << 20) =>
+            {
+                Err(Error::other(format!("the file is larger than {IMPORT_MEBIBYTES_MAX} MiB")))
+            }
+            Self::File(_) => read_text(path).map(Opened::Text),
+            _ => self.text().map(Opened::Text),
         };
-        text.map_err(|error| format!("{}: {error}", path.display()))
+        opened.map_err(|error| format!("{}: {error}", path.display()))
     }
 
     pub fn is_built_in(&self) -> bool {
@@ -119,6 +125,20 @@ impl Source {
             }
         }
     }
+}
+
+/// The largest file from which a scenario takes values.
+const IMPORT_MEBIBYTES_MAX: u64 = 32;
+
+/// The names of the files in a folder, sorted.
+pub fn file_names(folder: &Path) -> Result<Vec<String>> {
+    let paths =
+        std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+    let files = paths.iter().filter(|path| path.is_file());
+    let mut names =
+        Vec::from_iter(files.filter_map(|path| Some(path.file_name()?.to_str()?.to_owned())));
+    names.sort_unstable();
+    Ok(names)
 }
 
 /// The path that stands for standard input.

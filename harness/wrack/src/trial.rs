@@ -14,7 +14,8 @@ use wrack_runs::group::Group;
 use wrack_runs::pipeline::{Executed, Plan};
 use wrack_runs::search::regression;
 use wrack_scenario::{
-    Diagnostics, Expectation, ImportKind, Scenario, bring_in_files, bring_in_openslo, read_openslo,
+    Diagnostics, Expectation, ImportKind, Opened, Scenario, bring_in_files, bring_in_openslo,
+    read_openslo,
 };
 
 use crate::source::{self, Source};
@@ -190,10 +191,11 @@ impl Trial {
         let text = with_slos(&source, &text_of(&source)?, &names)?;
         let complete = bring_in_files(&source.path().display().to_string(), &text, |file, kind| {
             let file = source.beside(file);
-            let text = file.imported_text()?;
-            match kind {
-                ImportKind::Values => Ok(text),
-                ImportKind::Architecture => with_slos(&file, &text, &names),
+            match (file.imported()?, kind) {
+                (Opened::Text(text), ImportKind::Architecture) => {
+                    with_slos(&file, &text, &names).map(Opened::Text)
+                }
+                (opened, _) => Ok(opened),
             }
         });
         let text = complete.map_err(nothing_was_run)?.text;

@@ -83,8 +83,7 @@ impl Process<'_> {
         let served = id_of(&call.request);
         let admitted = match call.command {
             Command::Health { needs_worker } => {
-                let worker =
-                    if needs_worker { self.worker(served).await.map(drop) } else { Ok(()) };
+                let worker = if needs_worker { self.probe(served).await } else { Ok(()) };
                 let reply = worker.map_or_else(Reply::Fail, |()| wrack_design_kit::DONE);
                 self.reply(call, reply);
                 return None;
@@ -119,11 +118,32 @@ impl Process<'_> {
         if deadline_ns.is_some_and(|deadline_ns| self.now() >= deadline_ns) {
             return Err(self.failed("deadline exceeded"));
         }
-        self.work(served, work_ns.unwrap_or_else(|| self.usual_work_ns(cost))).await;
+        let mut time_ns = work_ns.unwrap_or_else(|| self.usual_work_ns(cost));
+        let cpu_ns = cost.cpu_ns.unwrap_or(time_ns);
+        time_ns = time_ns.max(cpu_ns);
+        self.wait_for_cpu(served, cpu_ns, time_ns).await;
+        self.work(served, time_ns).await;
+        self.deployment.count_cpu(self.id(), self.admission.limits.millicores, cpu_ns);
         if self.chance(cost.errors_per_million) {
             return Err(self.failed("error"));
         }
         Ok(Admitted { _worker: worker, deadline_ns })
+    }
+
+    /// Waits for what a shallow health check needs: a worker, and a moment of the CPU.
+    pub(crate) async fn probe(&self, served: RequestId) -> Result<(), SmolStr> {
+        let _worker = self.worker(served).await?;
+        self.wait_for_cpu(served, 1, 0).await;
+        Ok(())
+    }
+
+    async fn wait_for_cpu(&self, served: RequestId, cpu_ns: u64, time_ns: u64) {
+        let Some(millicores) = self.admission.limits.millicores else { return };
+        let wait_ns = self.deployment.book_cpu(self.id(), millicores, cpu_ns, time_ns);
+        if wait_ns > 0 {
+            let _span = self.span(served, self.id(), || WaitKind::Throttled);
+            self.sleep(wait_ns).await;
+        }
     }
 
     /// Does the work of a statement, whose transaction already has a worker.

@@ -17,7 +17,7 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::task::Poll;
 
-use wrack_architecture::{CallPolicy, GuessedKey, Link, PartId};
+use wrack_architecture::{CallPolicy, GuessedKey, Link, PartId, RetryReason};
 use wrack_history::call_graph::{CallError, CallSample};
 use wrack_history::digest::Digest;
 use wrack_history::waterfall::WaitKind;
@@ -79,6 +79,10 @@ struct OpenCall<'a> {
     policy: &'a CallPolicy,
     outgoing: Outgoing,
     context: CallContext<'a>,
+    /// When its total timeout ends, on the node's clock.
+    ends_ns: Option<u64>,
+    /// Whether the connection of its latest attempt was reset.
+    is_reset: Cell<bool>,
     /// The nodes that its attempts went to.
     tried: Tried,
     attempts_sent: Cell<u32>,
@@ -90,6 +94,24 @@ impl<'a> OpenCall<'a> {
     /// Whether its attempts have a time limit, which can be the deadline of its request.
     fn has_timeout(&self) -> bool {
         self.policy.timeout_ns().is_some() || self.context.deadline_ns.is_some()
+    }
+
+    /// The time that is left of its total timeout.
+    fn time_left_ns(&self, process: &Process<'_>) -> u64 {
+        self.ends_ns.map_or(u64::MAX, |ns| ns.saturating_sub(process.now()))
+    }
+
+    /// A caller does not retry what its own limits have stopped.
+    fn is_worth_a_retry(&self, error: CallError) -> bool {
+        let reason = match error {
+            CallError::Deadline | CallError::BreakerOpen | CallError::Limit => return false,
+            CallError::Connection if self.is_reset.get() => RetryReason::Reset,
+            CallError::Connection | CallError::NoReplica => RetryReason::Refused,
+            CallError::Timeout => RetryReason::Timeout,
+            CallError::Overloaded => RetryReason::Overload,
+            _ => RetryReason::Error,
+        };
+        self.policy.retry_on.as_ref().is_none_or(|reasons| reasons.contains(&reason))
     }
 
     fn count_trial(&self, is_trial: bool) -> Option<InProgress<'a>> {
@@ -189,6 +211,8 @@ impl<'a> Caller<'a> {
             policy,
             outgoing,
             context,
+            ends_ns: policy.total_timeout_ns.map(|ns| self.process.now().saturating_add(ns)),
+            is_reset: Cell::new(false),
             tried,
             attempts_sent: Cell::new(0),
             possible_effects: Cell::new(0),
@@ -216,13 +240,18 @@ impl<'a> Caller<'a> {
             None => self.attempt(call).await,
         };
         for attempts in 1..retries.attempts_max {
-            let can_retry = result.as_ref().is_err_and(|failure| is_worth_a_retry(failure.error));
-            if !can_retry || !call.link.pay_for_retry() {
+            let can_retry =
+                result.as_ref().is_err_and(|failure| call.is_worth_a_retry(failure.error));
+            if !can_retry || call.time_left_ns(self.process) == 0 || !call.link.pay_for_retry() {
                 break;
             }
             self.process.rely_on(GuessedKey::Backoff, call.link.position);
             let pick = |most| self.process.random(|stream| stream.between(0, most));
-            self.back_off(call, backoff_ns(retries, attempts, pick)).await;
+            let pause_ns = backoff_ns(retries, attempts, pick);
+            self.back_off(call, pause_ns.min(call.time_left_ns(self.process))).await;
+            if call.time_left_ns(self.process) == 0 {
+                return Err(self.failure(call, CallError::Timeout));
+            }
             self.process.log(|| {
                 let callee = &self.process.architecture().part(self.last_callee(call)).name;
                 format!("RETRY attempt {} of a call to {callee}", attempts + 1)
@@ -282,11 +311,15 @@ impl<'a> Caller<'a> {
         let mut slot = needs_slot.then(|| link.slots.try_take()).flatten();
         if needs_slot && slot.is_none() {
             let _span = self.span(call, WaitKind::Pool);
-            let wait_ns = link.settings.wait_ns.min(remaining_ns());
+            if link.settings.waiters_max.is_some_and(|most| link.slots.waiting() >= most) {
+                return Err(fail(CallError::Limit));
+            }
+            let wait_ns = link.settings.wait_ns.min(remaining_ns()).min(call.time_left_ns(process));
             let taken = process.within(wait_ns, link.slots.take()).await;
             slot = Some(taken.ok_or_else(|| fail(CallError::Limit))?);
         }
-        let timeout_ns = policy.retries.timeout_ns.min(remaining_ns());
+        let timeout_ns =
+            policy.retries.timeout_ns.min(remaining_ns()).min(call.time_left_ns(process));
         if policy.passes_deadline && call.has_timeout() || call.context.deadline_ns.is_some() {
             call.outgoing.deadline_ns.set(Some(process.now().saturating_add(timeout_ns)));
         }
@@ -299,7 +332,7 @@ impl<'a> Caller<'a> {
             process.rely_on(GuessedKey::EjectionFailures, link.position);
             process.rely_on(GuessedKey::EjectionTime, link.position);
         }
-        if link.breaker.record(process, pass, result.is_ok()) {
+        if link.breaker.record(process, pass, result.is_ok(), || true) {
             process.rely_on(GuessedKey::BreakerTime, link.position);
             let callee = &process.architecture().part(self.last_callee(call)).name;
             process.log(|| format!("WARN the circuit breaker for {callee} has opened"));
@@ -318,7 +351,7 @@ impl<'a> Caller<'a> {
         let _trial = call.count_trial(request.is_trial());
         let answer = self.process.within(timeout_ns, self.send(call, replica.id)).await;
         let result = self.interpret(call, answer);
-        request.end(self.process, result.is_ok());
+        request.end(call.link, self.process, result.is_ok());
         result
     }
 
@@ -349,7 +382,10 @@ impl<'a> Caller<'a> {
         let failure = match answer {
             Some(Answer::Reply(Reply::Fail(reason) | Reply::Unknown(reason))) => {
                 match reason.as_str() {
-                    REFUSED | RESET => self.failure(call, CallError::Connection),
+                    REFUSED | RESET => {
+                        call.is_reset.set(reason == RESET);
+                        self.failure(call, CallError::Connection)
+                    }
                     OVERLOADED => self.failure(call, CallError::Overloaded),
                     _ => {
                         drop(self.span(call, WaitKind::Failed(CallError::Error)));
@@ -388,9 +424,4 @@ impl<'a> Caller<'a> {
         let last = call.tried.last().map(|node| self.process.deployment.part_of(node));
         last.unwrap_or(call.link.settings.to[0])
     }
-}
-
-/// A caller does not retry what its own limits have stopped.
-fn is_worth_a_retry(error: CallError) -> bool {
-    !matches!(error, CallError::Deadline | CallError::BreakerOpen | CallError::Limit)
 }

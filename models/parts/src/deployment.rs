@@ -1,6 +1,10 @@
 //! What the nodes of one run share: the architecture, what survives their crashes, and the measurements.
 
+mod autoscaler;
+mod controller;
+mod cpu;
 mod platform;
+mod replica;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,15 +13,19 @@ use std::sync::Arc;
 use wrack_architecture::{Architecture, GuessPlace, Part, PartId, PartKind};
 use wrack_history::SmolStr;
 use wrack_history::call_graph::{CallGraph, CallLog, CallSample, PartSummary, PartType, TaskSpan};
-use wrack_history::capacity::NodeUsage;
+use wrack_history::capacity::{NodeUsage, ServiceUsage};
 use wrack_sim::NodeId;
+use wrack_sim::chance::Periodic;
 use wrack_sim::engine::Meter;
 
 use crate::external::Effects;
+use controller::Controller;
+use replica::{NEVER, ReplicaState};
 
 /// What a scenario says about the place where an architecture runs.
 #[derive(Clone, Debug, Default)]
 pub struct Site {
+    pub seed: u64,
     /// The position of each node's region; empty if there are no regions.
     pub regions: Vec<usize>,
     /// When users and background jobs stop.
@@ -37,6 +45,9 @@ pub struct Deployment {
     /// When the run ended, once it has.
     pub(crate) end_ns: Cell<Option<u64>>,
     nodes: Vec<DeployedNode>,
+    controllers: RefCell<BTreeMap<PartId, Controller>>,
+    /// For each rollout of a version that has not been undone, a node of its service and the version before it.
+    replaced_versions: RefCell<Vec<(NodeId, Option<usize>)>>,
     calls: RefCell<BTreeMap<(PartId, PartId), CallLog>>,
     pub(crate) spans: RefCell<Vec<TaskSpan>>,
     degraded_ns: RefCell<BTreeMap<u64, u64>>,
@@ -61,8 +72,10 @@ struct DeployedNode {
     outbox_rows: Cell<usize>,
     /// The number of its workers; unlimited if absent.
     workers: Cell<Option<u32>>,
-    /// When it joins the rotation of its callers.
-    joins_ns: Cell<u64>,
+    /// For a queue, the number of events that wait for each of its consumers.
+    backlogs: Vec<Cell<usize>>,
+    replica: ReplicaState,
+    cpu: cpu::Cpu,
     /// The number of actions that drain it, and of the calls that have avoided it for that reason.
     drains: Cell<u32>,
     calls_moved: Cell<u64>,
@@ -75,20 +88,22 @@ impl Deployment {
             let part = architecture.part_of(node).expect("every node belongs to a part");
             let workers = architecture.part(part).admission.workers;
             let meter = workers.map(|workers| Meter::new(workers, site.load_ends_ns).into());
-            let deployed = DeployedNode {
+            let consumers = match &architecture.part(part).kind {
+                PartKind::Queue(queue) => queue.consumers.len(),
+                _ => 0,
+            };
+            DeployedNode {
                 part,
                 meter,
                 unfinished: Cell::new(0),
                 outbox_rows: Cell::new(0),
                 workers: Cell::new(workers),
-                joins_ns: Cell::new(0),
+                backlogs: vec![Cell::new(0); consumers],
+                replica: ReplicaState::new(architecture.part(part).starts_as_spare(node)),
+                cpu: cpu::Cpu::default(),
                 drains: Cell::new(0),
                 calls_moved: Cell::new(0),
-            };
-            if architecture.part(part).starts_as_spare(node) {
-                deployed.join_at(0, platform::NEVER);
             }
-            deployed
         };
         let nodes = (0..architecture.nodes.len() as u16).map(deployed).collect();
         let calls = architecture.calls().into_iter().map(|(from, to)| {
@@ -96,8 +111,10 @@ impl Deployment {
                 CallLog { from: from.0, to: to.0, samples: Vec::new(), abandoned_ns: Vec::new() };
             ((from, to), log)
         });
-        Self {
+        let deployment = Self {
             calls: RefCell::new(calls.collect()),
+            controllers: RefCell::default(),
+            replaced_versions: RefCell::default(),
             architecture,
             site,
             true_ns: Cell::new(0),
@@ -110,7 +127,20 @@ impl Deployment {
             poison: RefCell::default(),
             external_effects: RefCell::default(),
             relied_on: RefCell::default(),
-        }
+        };
+        let nodes = (0..deployment.nodes.len() as u16).map(NodeId);
+        nodes
+            .filter(|node| !deployment.is_added(*node))
+            .for_each(|spare| deployment.serve_from(spare, NEVER));
+        // The first decision of an autoscaler needs some measurements.
+        let first_ns = |every_ns: u64| {
+            every_ns / 2 + Periodic::Metrics.phase_ns(deployment.site.seed, every_ns)
+        };
+        let ids = (0..deployment.architecture.parts.len()).map(PartId);
+        let controllers =
+            ids.filter_map(|id| Some((id, Controller::new(&deployment, id, first_ns)?)));
+        deployment.controllers.replace(controllers.collect());
+        deployment
     }
 
     /// The number of requests, events and outbox rows that running nodes have yet to finish.
@@ -146,8 +176,24 @@ impl Deployment {
             spans: self.spans.take(),
             degraded_ns: self.degraded_ns.take(),
             retried_conflicts: self.retried_conflicts.take(),
+            services: self.finish_services(),
         };
         (graph, usage.collect())
+    }
+
+    fn finish_services(&self) -> Vec<ServiceUsage> {
+        let usage = |controller: Controller| {
+            let cpu = controller
+                .pods
+                .iter()
+                .filter_map(|pod| self.nodes[pod.node.index()].cpu.finish(pod.node));
+            ServiceUsage { cpu: cpu.collect(), ..controller.usage }
+        };
+        let all = self.controllers.take().into_values().map(usage);
+        all.filter(|usage| {
+            !usage.scaled.is_empty() || !usage.kills.is_empty() || !usage.cpu.is_empty()
+        })
+        .collect()
     }
 
     pub(crate) fn part_of(&self, node: NodeId) -> PartId {
@@ -181,6 +227,35 @@ impl Deployment {
 
     pub(crate) fn set_unfinished(&self, node: NodeId, count: usize) {
         self.nodes[node.index()].unfinished.set(count);
+    }
+
+    fn has_work(&self, node: NodeId) -> bool {
+        self.nodes[node.index()].unfinished.get() > 0
+    }
+
+    /// Says that the process of a node has ended, and its work with it.
+    pub(crate) fn forget_work(&self, node: NodeId) {
+        self.measure_workers(node, 0, 0);
+        self.set_unfinished(node, 0);
+        self.set_outbox_rows(node, 0);
+        self.nodes[node.index()].cpu.release();
+    }
+
+    pub(crate) fn set_backlog(&self, queue: NodeId, consumer: usize, events: usize) {
+        self.nodes[queue.index()].backlogs[consumer].set(events);
+    }
+
+    /// The number of events that wait for the consumers of a service.
+    fn backlog_of(&self, service: PartId) -> u64 {
+        let mut events = 0;
+        for part in &self.architecture.parts {
+            let PartKind::Queue(queue) = &part.kind else { continue };
+            let backlogs =
+                queue.consumers.iter().zip(&self.nodes[usize::from(part.nodes.start)].backlogs);
+            let own = backlogs.filter(|(consumer, _)| consumer.endpoint.part == service);
+            events += own.map(|(_, backlog)| backlog.get() as u64).sum::<u64>();
+        }
+        events
     }
 
     /// Records that an operation goes on although one of its steps has failed.

@@ -18,7 +18,7 @@
 //! | store | `store` | passes it to a reference design, inside a transaction or alone; `outbox` follows what that design commits |
 //!
 //! A request carries its `knowledge` from service to service, and stores and caches report their `changes`.
-//! A [`Deployment`] holds what outlives a node, and measures the calls.
+//! A [`Deployment`] holds what outlives a node, and measures the calls. It is also the platform that starts and stops replicas.
 
 mod admission;
 mod cache;

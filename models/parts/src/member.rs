@@ -99,9 +99,7 @@ impl PartNode {
 /// A node that crashes has no busy workers and no unfinished work.
 impl Drop for PartNode {
     fn drop(&mut self) {
-        self.deployment.measure_workers(self.id, 0, 0);
-        self.deployment.set_unfinished(self.id, 0);
-        self.deployment.set_outbox_rows(self.id, 0);
+        self.deployment.forget_work(self.id);
     }
 }
 

@@ -45,6 +45,8 @@ pub struct Process<'a> {
     pub part_id: PartId,
     pub part: &'a Part,
     pub admission: Admission,
+    /// Whether it was running when the run began.
+    pub is_initial: bool,
     /// Until this time on its own clock, it is still starting and refuses connections.
     ready_ns: u64,
     timers: Timers,
@@ -90,13 +92,17 @@ impl<'a> Process<'a> {
         boots: u32,
     ) -> Self {
         let part_id = deployment.part_of(cx.id());
-        let part = deployment.architecture.part(part_id);
+        if boots > 0 {
+            deployment.reboot(cx.id());
+        }
+        let part = deployment.part_at(cx.id());
         let start_ns = part.service().map_or(0, |service| service.start_ns);
         Self {
             deployment,
             part_id,
             part,
             admission: Admission::new(part.admission),
+            is_initial: boots == 0 && deployment.is_added(cx.id()),
             ready_ns: if boots > 0 && start_ns > 0 { cx.now() + start_ns } else { 0 },
             timers: Timers::default(),
             open_calls,
@@ -114,12 +120,12 @@ impl<'a> Process<'a> {
 
     /// Runs the background tasks, and a task for each incoming call, until the process is asked to stop and has finished.
     ///
-    /// `backlog` returns the amount of work that the part has stored for later.
+    /// `upkeep` runs after every event, and returns the amount of work that the part has stored for later.
     pub async fn run(
         &self,
         background: Vec<Task<'_>>,
         serve: impl AsyncFn(Call),
-        backlog: impl Fn() -> usize,
+        upkeep: impl Fn() -> usize,
     ) {
         let serve = &serve;
         let mut tasks = Executor::default();
@@ -128,6 +134,11 @@ impl<'a> Process<'a> {
         poll_fn(move |_| {
             alarms.wake_due(&self.timers);
             self.admission.adopt_workers(self);
+            let is_signalled = self.control(GRACEFUL_STOP).is_some();
+            if is_signalled && let Some(delay_ns) = self.deployment.signal(self.id()) {
+                // This task only wakes the process when it may exit.
+                tasks.push(Box::pin(self.sleep(delay_ns)));
+            }
             while let Some((_, message)) = self.try_recv() {
                 if let Some(call) = self.receive(message) {
                     let is_work = call.request.tag.operation() != HOUSEKEEPING;
@@ -144,8 +155,8 @@ impl<'a> Process<'a> {
             }
             alarms.set_next(&self.timers);
             self.admission.measure(self);
-            self.deployment.set_unfinished(self.id(), self.in_progress.get() + backlog());
-            if self.is_stopping() && self.in_progress.get() == 0 {
+            self.deployment.set_unfinished(self.id(), self.in_progress.get() + upkeep());
+            if is_signalled && !self.is_accepting() && self.in_progress.get() == 0 {
                 self.note(Reported::Exited.into());
                 return Poll::Ready(());
             }
@@ -182,16 +193,25 @@ impl<'a> Process<'a> {
             }
             Wire::Peer(Peer::Design { .. }) => return None,
         };
-        if self.is_stopping() || self.ready_ns > 0 && self.now() < self.ready_ns {
+        if !self.is_accepting() || self.is_starting() {
             self.reply(&call, Reply::Fail(REFUSED.into()));
             return None;
         }
         Some(call)
     }
 
-    /// Whether it has been asked to finish its work and exit.
-    pub fn is_stopping(&self) -> bool {
-        self.control(GRACEFUL_STOP).is_some()
+    /// Whether it takes new requests, which it does until some time after it was asked to stop.
+    fn is_accepting(&self) -> bool {
+        self.deployment.takes_requests(self.id())
+    }
+
+    pub(crate) fn is_starting(&self) -> bool {
+        self.ready_ns > 0 && self.now() < self.ready_ns
+    }
+
+    /// The number of requests, events and jobs that it holds.
+    pub(crate) fn load(&self) -> usize {
+        self.in_progress.get()
     }
 
     /// Waits until it has started.
@@ -201,7 +221,12 @@ impl<'a> Process<'a> {
 
     /// Waits for as long as it is a spare replica, or a new one that is still starting.
     pub(crate) async fn until_in_service(&self) {
-        while !self.deployment.is_in_service(self.id()) {
+        self.until(Deployment::has_started).await;
+    }
+
+    /// Waits until the platform has done something to this node.
+    pub(crate) async fn until(&self, is_done: fn(&Deployment, NodeId) -> bool) {
+        while !is_done(self.deployment, self.id()) {
             self.sleep(SPARE_NS).await;
         }
     }

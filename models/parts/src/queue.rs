@@ -11,7 +11,8 @@ use wrack_history::digest::Digest;
 use wrack_history::duration::SECOND;
 use wrack_history::fact::Reported;
 use wrack_history::{Fact, SmolStr};
-use wrack_sim::{Reply, Wire};
+use wrack_sim::platform::PURGE;
+use wrack_sim::{NodeId, Reply, Wire};
 
 use crate::message::{Call, Command, Event, Peer, is_of_user};
 use crate::process::Process;
@@ -104,8 +105,7 @@ pub async fn run(process: &Process<'_>, settings: &Queue) {
         accepted: RefCell::default(),
     };
     queue.recover();
-    let backlog = || queue.consumers.iter().map(Consumer::backlog).sum();
-    process.run(Vec::new(), async |call| queue.serve(call).await, backlog).await;
+    process.run(Vec::new(), async |call| queue.serve(call).await, || queue.upkeep()).await;
 }
 
 impl Consumer {
@@ -130,6 +130,23 @@ impl QueueNode<'_> {
         }
     }
 
+    /// Obeys a purge, and reports the backlogs. Returns their sum.
+    fn upkeep(&self) -> usize {
+        let process = self.process;
+        if process.control(PURGE).is_some() {
+            process.touched(
+                PURGE,
+                self.consumers.iter().map(|one| one.subscription.borrow().len() as u64).sum(),
+            );
+            self.retain_newest(Some(0));
+        }
+        let backlogs = self.consumers.iter().map(Consumer::backlog).enumerate();
+        let reported = backlogs.inspect(|(position, events)| {
+            process.deployment.set_backlog(process.id(), *position, *events)
+        });
+        reported.map(|(_, events)| events).sum()
+    }
+
     async fn serve(&self, call: Call) {
         let process = self.process;
         if let Some(outage) = process.fault(OUTAGE.name) {
@@ -144,7 +161,7 @@ impl QueueNode<'_> {
                 }
             }
             Command::Receive { consumer } => {
-                let events = Vec::from_iter(self.receive(*consumer).await);
+                let events = Vec::from_iter(self.receive(*consumer, call.request.client).await);
                 let answer = Peer::Events { number: call.request.number, events };
                 process.send_back(&call, Wire::Peer(answer));
             }
@@ -232,13 +249,18 @@ impl QueueNode<'_> {
     }
 
     /// Hands out the oldest event that is due. If there is none, it waits a moment for one.
-    async fn receive(&self, position: usize) -> Option<(u64, Event)> {
+    async fn receive(&self, position: usize, replica: NodeId) -> Option<(u64, Event)> {
         let process = self.process;
         let Consumer { subscription, has_event, .. } = &self.consumers[position];
         let until_ns = process.now() + LONG_POLL_NS;
         loop {
             let now_ns = process.now();
             if process.control(OUTAGE.name).is_some() {
+                return None;
+            }
+            // A replica that stops has cancelled its subscription, so another one has to look.
+            if !process.deployment.takes_events(replica) {
+                has_event.notify_first();
                 return None;
             }
             let due = subscription.borrow_mut().take(now_ns, self.settings.redelivery_ns);
@@ -293,7 +315,7 @@ impl QueueNode<'_> {
         self.remove_durably(consumer, offset);
     }
 
-    /// Drops all but the newest events, if an outage says so.
+    /// Drops all but the newest events, if an outage or a purge says so.
     fn retain_newest(&self, count: Option<i64>) {
         let Some(count) = count else { return };
         for (position, consumer) in self.consumers.iter().enumerate() {

@@ -4,6 +4,7 @@ mod background;
 mod caching;
 mod calls;
 mod lease;
+mod probes;
 mod steps;
 mod transaction;
 mod writes;
@@ -13,6 +14,7 @@ use std::cell::{Cell, RefCell};
 use wrack_architecture::{Endpoint, PublicEndpoint, Service};
 use wrack_design_kit::Signal;
 use wrack_history::call_graph::{NO_REQUEST, RequestId};
+use wrack_history::capacity::KillReason;
 use wrack_history::{SmolStr, Value};
 use wrack_sim::{Idempotency, Reply, Tag};
 
@@ -77,7 +79,14 @@ pub async fn run(process: &Process<'_>, service: &Service) {
     };
     let mut tasks = replica.caller.health_checks();
     tasks.extend(replica.background_tasks());
-    process.run(tasks, async |call| replica.serve(call).await, || 0).await;
+    tasks.extend(replica.probes());
+    let upkeep = || {
+        if service.lifecycle.requests_max.is_some_and(|most| process.load() > most) {
+            process.deployment.doom(process.id(), KillReason::Memory);
+        }
+        0
+    };
+    process.run(tasks, async |call| replica.serve(call).await, upkeep).await;
 }
 
 impl Replica<'_> {
@@ -99,18 +108,28 @@ impl Replica<'_> {
             ..Job::new(endpoint, request.tag, request.key.clone(), request.argument.clone())
         };
         let result = self.take_all_steps(&job, call.origin).await;
+        let is_ok = result.is_ok();
+        self.respond(&call, &job, result);
+        drop(admitted);
+        if is_ok && endpoint.steps.iter().any(|step| step.is_background) {
+            Box::pin(self.take_background_steps(&job, call.origin)).await;
+        }
+    }
+
+    fn respond(&self, call: &Call, job: &Job<'_>, result: StepResult) {
+        let process = self.process;
         let architecture = process.architecture();
-        if request.client.index() < architecture.nodes.len() {
+        if call.request.client.index() < architecture.nodes.len() {
             let knowledge = job.knowledge.borrow().to_send();
-            return process.answer_with(&call, job.reply(result), knowledge);
+            return process.answer_with(call, job.reply(result), knowledge);
         }
         // Services pass rows on as their stores hold them, but users see only the value.
-        if let (Some(data), Some(row)) = (endpoint.returns, &mut *job.result.borrow_mut())
+        if let (Some(data), Some(row)) = (job.endpoint.returns, &mut *job.result.borrow_mut())
             && has_value(row)
         {
             *row = architecture.shown(data, row);
         }
-        process.answer(&call, job.reply(result));
+        process.answer(call, job.reply(result));
     }
 }
 
@@ -135,7 +154,7 @@ impl<'a> Job<'a> {
     }
 
     /// The response. A failure is certain only if no call can have had an effect.
-    fn reply(self, result: StepResult) -> Reply {
+    fn reply(&self, result: StepResult) -> Reply {
         match result {
             Ok(()) if self.endpoint.returns.is_none() => Reply::Ok(Value::Nil),
             Ok(()) => Reply::Ok(self.result.take().unwrap_or(PublicEndpoint::NO_VALUE.into())),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::Run;
-use wrack_history::capacity::{NodeUsage, Overload};
+use wrack_history::capacity::{Kill, KillReason, NodeUsage, Overload, ServiceUsage};
 use wrack_history::service_map::ServiceMap;
 
 use crate::text;
@@ -13,6 +13,7 @@ pub const UNLIMITED: &str = "the nodes have unlimited capacity, so more load doe
     CPU or workers; to test overload, add a `[[capacity]]` section, or `workers` in an architecture";
 
 const NODES_MAX: usize = 3;
+const DECISIONS_MAX: usize = 5;
 
 /// [`UNLIMITED`], if it applies to this run.
 pub fn note(run: &Run) -> Option<&'static str> {
@@ -23,13 +24,69 @@ pub fn note(run: &Run) -> Option<&'static str> {
 pub fn lines(run: &Run) -> Vec<String> {
     let nodes = run.usage.busiest();
     if let Some(map) = &run.service_map {
-        return lines_of_parts(run, map, &nodes);
+        let of_platform =
+            run.usage.services.iter().flat_map(|service| lines_of_service(run, service));
+        return of_platform
+            .chain(busiest_cpu(run))
+            .chain(lines_of_parts(run, map, &nodes))
+            .collect();
     }
     let mut lines = Vec::from_iter(nodes.iter().take(NODES_MAX).map(|node| line(run, node)));
     if nodes.len() > NODES_MAX {
         lines.push("no other node was busier".into());
     }
     lines
+}
+
+/// What the platform has done to a service.
+fn lines_of_service(run: &Run, service: &ServiceUsage) -> Vec<String> {
+    let decisions =
+        service.scaled.iter().map(|(ns, count)| format!("{count} at {}", text::moment(*ns)));
+    let decisions = text::list(&text::first_few(decisions, DECISIONS_MAX));
+    let mut lines = Vec::from_iter((!service.scaled.is_empty()).then(|| {
+        format!("the autoscaler set the replicas of {} to {decisions}", text::label(&service.name))
+    }));
+    for reason in BTreeSet::from_iter(service.kills.iter().map(|kill| kill.reason)) {
+        let all = Vec::from_iter(service.kills.iter().filter(|kill| kill.reason == reason));
+        lines.push(format!("the platform {}", kills(run, all[0], all.len() as u64)));
+    }
+    lines
+}
+
+/// `killed api-2 at 12.000 s, because its liveness probe failed`.
+pub(crate) fn kills(run: &Run, first: &Kill, count: u64) -> String {
+    let reason = match first.reason {
+        KillReason::Liveness => "its liveness probe failed",
+        KillReason::Memory => "it held more than `max_requests`",
+        KillReason::Grace => "it still had work at the end of its grace period",
+    };
+    let again = match count {
+        1 => String::new(),
+        _ => {
+            format!("; that happened {} to replicas of this service", text::counted(count, "times"))
+        }
+    };
+    format!(
+        "killed {} at {}, because {reason}{again}",
+        text::node(run, first.node),
+        text::moment(first.ns)
+    )
+}
+
+/// The replica that came closest to its CPU limit.
+fn busiest_cpu(run: &Run) -> Option<String> {
+    let load = 0..run.phases.quiet_end_ns;
+    let all = run.usage.services.iter().flat_map(|service| &service.cpu);
+    let busiest = all.max_by_key(|cpu| cpu.mean_per_million(&load))?;
+    let percent = f64::from(busiest.mean_per_million(&load)) / 10_000.0;
+    let throttled = match busiest.throttled {
+        0 => String::new(),
+        count => format!(", and was throttled {}", text::counted(count, "times")),
+    };
+    Some(format!(
+        "{} used {percent:.0}% of its CPU limit{throttled}",
+        text::node(run, busiest.node)
+    ))
 }
 
 /// A line for each of the busiest parts, about its busiest node.

@@ -19,7 +19,7 @@ pub struct Change {
     pub data: DataId,
     /// What it adds to a counter; 1 for any other change.
     pub amount: i64,
-    /// Whether it happens behind a queue, so that the response does not wait for it.
+    /// Whether it happens behind a queue or in the background, so that the response does not wait for it.
     pub is_async: bool,
     /// Whether every request is meant to make it. A step with a `share` or a `fallback` is not.
     pub is_certain: bool,
@@ -123,11 +123,29 @@ impl<'a> Flows<'a> {
                 }
                 Ok(flow)
             }
+            Action::OneOf(steps) => {
+                let ways = steps.iter().map(|step| self.of_taken_step(service, step));
+                let ways = ways.collect::<Result<Vec<_>, _>>()?;
+                Ok(ways.into_iter().reduce(DataFlow::or).unwrap_or_default())
+            }
         }
     }
 
     /// The flow of a whole step.
     pub fn of_step(&mut self, service: &Service, step: &Step) -> Result<DataFlow, Cycle> {
+        let mut flow = self.of_taken_step(service, step)?;
+        if step.share_per_million < 1_000_000 {
+            flow.changes.iter_mut().for_each(|change| change.is_certain = false);
+        }
+        if step.is_background {
+            flow.changes.iter_mut().for_each(|change| change.is_async = true);
+            flow.reads.clear();
+        }
+        Ok(flow)
+    }
+
+    /// The same for the requests that take the step.
+    fn of_taken_step(&mut self, service: &Service, step: &Step) -> Result<DataFlow, Cycle> {
         let mut flow = self.of_action(service, &step.action)?;
         flow.calls = flow.calls.saturating_mul(u64::from(step.fan_out) * u64::from(step.repeat));
         if let Action::Call(Call { data, rules, .. }) = &step.action {
@@ -140,8 +158,6 @@ impl<'a> Flows<'a> {
         }
         if let Some(fallback) = &step.fallback {
             flow.add(self.of_step(service, fallback)?);
-        }
-        if step.fallback.is_some() || step.share_per_million < 1_000_000 {
             flow.changes.iter_mut().for_each(|change| change.is_certain = false);
         }
         Ok(flow)

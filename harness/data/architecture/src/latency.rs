@@ -120,13 +120,16 @@ pub struct Cost {
     pub time: Latency,
     /// The share of requests, in millionths, that take another duration instead.
     pub slow: Option<(u32, Latency)>,
+    /// The CPU time of a request; by default its whole duration.
+    pub cpu_ns: Option<u64>,
     /// The share of requests that fail, in millionths.
     pub errors_per_million: u32,
 }
 
 impl Cost {
     /// No work and no errors.
-    pub const FREE: Self = Self { time: Latency::ZERO, slow: None, errors_per_million: 0 };
+    pub const FREE: Self =
+        Self { time: Latency::ZERO, slow: None, cpu_ns: None, errors_per_million: 0 };
 
     pub(crate) fn for_each_latency_mut(&mut self, visit: &mut dyn FnMut(&mut Latency)) {
         visit(&mut self.time);

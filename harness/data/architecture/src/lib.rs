@@ -7,6 +7,7 @@ mod data;
 mod flow;
 mod guess;
 mod latency;
+mod lifecycle;
 mod part;
 mod policy;
 mod public;
@@ -21,10 +22,13 @@ pub use data::{Bounds, Condition, DataId, Isolation, RowRules, Shape, Table};
 pub use flow::{Change, Cycle, DataFlow, EndpointId, Flows};
 pub use guess::{Guess, GuessPlace, GuessedKey};
 pub use latency::{Cost, Latency, Quantiles, UnmeasuredTail};
+pub use lifecycle::{
+    Amount, Autoscaler, Lifecycle, Probe, ProbeDepth, Replicas, Rollout, Stop, Version,
+};
 pub use part::{Admission, Cache, Part, PartId, PartKind, Queue, Relay, Subscriber};
-pub use policy::{Balancing, Breaker, CallPolicy, HealthCheck, Link};
+pub use policy::{Balancing, Breaker, CallPolicy, HealthCheck, Link, RetryReason};
 pub use public::{EndpointPromise, LeasePromise, PublicEndpoint};
-pub use service::{Endpoint, Lease, Scaling, Service, Trigger};
+pub use service::{Endpoint, Lease, Service, Trigger};
 pub use step::{Action, CacheUse, Call, Step, Transaction, Verb};
 pub use store::Store;
 
@@ -52,6 +56,9 @@ pub struct Architecture {
     /// The endpoints that users call.
     pub endpoints: Vec<PublicEndpoint>,
     pub lease_promises: Vec<LeasePromise>,
+    /// The number of zones over which its nodes are spread.
+    pub zones: Option<usize>,
+    pub versions: Vec<Version>,
     /// Whether any step compares versions. Every register then stores a pair of its value and its version.
     pub has_versions: bool,
     /// Whether the changes of a lease's holder carry its term, for a condition or for a promise.
@@ -113,7 +120,8 @@ impl Architecture {
     /// Every part that calls another, with each of its callees. A consumer calls its queue.
     pub fn calls(&self) -> Vec<(PartId, PartId)> {
         let mut calls = Vec::new();
-        for (part, caller) in self.parts.iter().zip((0..).map(PartId)) {
+        let versions = self.versions.iter().map(|version| (&version.part, version.id));
+        for (part, caller) in self.parts.iter().zip((0..).map(PartId)).chain(versions) {
             if let PartKind::Relay(relay) = &part.kind {
                 calls.extend(relay.queues.iter().chain([&relay.store]).map(|to| (caller, *to)));
             }
@@ -150,7 +158,8 @@ impl Architecture {
 
     /// Visits the latency of every part, endpoint and step.
     pub fn for_each_latency_mut(&mut self, visit: &mut dyn FnMut(&mut Latency)) {
-        for part in &mut self.parts {
+        let versions = self.versions.iter_mut().map(|version| &mut version.part);
+        for part in self.parts.iter_mut().chain(versions) {
             part.cost.for_each_latency_mut(visit);
             let PartKind::Service(service) = &mut part.kind else { continue };
             for endpoint in &mut service.endpoints {
@@ -183,7 +192,8 @@ impl Architecture {
 
     /// The longest time that any part needs to return to normal by itself after a fault, apart from the designs of stores.
     pub fn recovery_ns(&self) -> u64 {
-        self.parts.iter().map(Part::recovery_ns).max().unwrap_or(0)
+        let versions = self.versions.iter().map(|version| &version.part);
+        self.parts.iter().chain(versions).map(Part::recovery_ns).max().unwrap_or(0)
     }
 }
 

@@ -57,6 +57,8 @@ pub struct Admission {
     pub wait_ns_max: Option<u64>,
     /// How many requests it accepts in 1,000 seconds; unlimited if absent.
     pub rate_per_kilosecond: Option<u64>,
+    /// How much CPU it can use, in thousandths of a core; unlimited if absent.
+    pub millicores: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,10 +144,10 @@ impl Part {
         own.map_or_else(|| self.name.clone(), |own| format!("{}.{own}", self.name).into())
     }
 
-    /// Whether this node of the part runs only after an action has added it.
+    /// Whether this node of the part runs only after the platform has added it.
     pub fn starts_as_spare(&self, node: NodeIndex) -> bool {
-        let scaling = self.service().and_then(|service| service.scaling);
-        scaling.is_some_and(|scaling| usize::from(node - self.nodes.start) >= scaling.initial)
+        self.service()
+            .is_some_and(|service| usize::from(node - self.nodes.start) >= service.replicas.initial)
     }
 
     /// The roles that its nodes report, without the name of the part.

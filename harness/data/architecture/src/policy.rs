@@ -11,6 +11,10 @@ use crate::PartId;
 pub struct CallPolicy {
     /// The timeout of an attempt, which can be [`Self::NO_TIMEOUT`], and the number and spacing of attempts.
     pub retries: RetryPolicy,
+    /// The limit on all attempts together.
+    pub total_timeout_ns: Option<u64>,
+    /// The failures that it retries; all if absent.
+    pub retry_on: Option<Vec<RetryReason>>,
     /// Whether the file leaves the back-off to Wrack.
     pub has_default_backoff: bool,
     /// How long the first attempt may take before a copy goes to another replica.
@@ -31,6 +35,8 @@ impl CallPolicy {
     pub fn single_attempt(timeout_ns: u64) -> Self {
         Self {
             retries: RetryPolicy::single_attempt(timeout_ns),
+            total_timeout_ns: None,
+            retry_on: None,
             has_default_backoff: false,
             hedge_after_ns: None,
             passes_deadline: false,
@@ -38,9 +44,31 @@ impl CallPolicy {
         }
     }
 
+    /// The longest time that an attempt can wait.
     pub fn timeout_ns(&self) -> Option<u64> {
-        Some(self.retries.timeout_ns).filter(|ns| *ns != Self::NO_TIMEOUT)
+        let ns = self.retries.timeout_ns.min(self.total_timeout_ns.unwrap_or(Self::NO_TIMEOUT));
+        Some(ns).filter(|ns| *ns != Self::NO_TIMEOUT)
     }
+}
+
+/// How an attempt has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RetryReason {
+    /// No replica accepted the connection, so the request had no effect.
+    Refused,
+    /// The connection broke while the request was under way.
+    Reset,
+    Timeout,
+    /// The callee rejected the request, because of a limit.
+    Overload,
+    Error,
+}
+
+impl RetryReason {
+    pub const ALL: [Self; 5] =
+        [Self::Refused, Self::Reset, Self::Timeout, Self::Overload, Self::Error];
+    /// Their names in files.
+    pub const NAMES: [&str; 5] = ["refused", "reset", "timeout", "overload", "error"];
 }
 
 /// What the calls of one replica to one callee have in common. Each replica keeps its own state for each of its links.
@@ -50,6 +78,8 @@ pub struct Link {
     pub to: Vec<PartId>,
     /// How a call picks a replica.
     pub balancing: Balancing,
+    /// Whether it prefers the replicas in the caller's own zone or region.
+    pub prefers_near: bool,
     /// The health checks of the callee's replicas.
     pub health: Option<HealthCheck>,
     /// The share of calls, in millionths, that may be retried or hedged.
@@ -58,6 +88,8 @@ pub struct Link {
     pub limit: Option<u32>,
     /// How long an attempt waits for a free slot under `limit`.
     pub wait_ns: u64,
+    /// How many attempts can wait there; unlimited if absent.
+    pub waiters_max: Option<usize>,
     /// The circuit breaker of the whole link.
     pub breaker: Option<Breaker>,
     /// The circuit breaker of each replica of the callee.
@@ -70,10 +102,12 @@ impl Link {
         Self {
             to: vec![to],
             balancing: Balancing::RoundRobin,
+            prefers_near: true,
             health: None,
             budget_per_million: None,
             limit: None,
             wait_ns: 0,
+            waiters_max: None,
             breaker: None,
             ejection: None,
         }
@@ -100,12 +134,15 @@ pub enum Balancing {
     Random,
     /// The same replica for the same key.
     Hash,
+    /// The less busy of two random replicas, as Envoy's and gRPC's least-request policies pick it.
+    TwoChoices,
 }
 
 impl Balancing {
-    pub const ALL: [Self; 4] = [Self::RoundRobin, Self::LeastRequests, Self::Random, Self::Hash];
+    pub const ALL: [Self; 5] =
+        [Self::RoundRobin, Self::LeastRequests, Self::Random, Self::Hash, Self::TwoChoices];
     /// Their names in files.
-    pub const NAMES: [&str; 4] = ["round-robin", "least-requests", "random", "hash"];
+    pub const NAMES: [&str; 5] = ["round-robin", "least-requests", "random", "hash", "two-choices"];
 }
 
 /// A circuit breaker, which opens when too many of the latest attempts have failed.
@@ -113,8 +150,13 @@ impl Balancing {
 pub struct Breaker {
     /// The number of failures that opens it.
     pub failures: u32,
-    /// The number of latest attempts that count.
+    /// The share of the attempts that count, in millionths, that must have failed as well.
+    pub share_per_million: u32,
+    /// The number of latest attempts that count, and how many of them there must be.
     pub window: u32,
+    pub calls_min: u32,
+    /// For the breakers of single replicas: the largest share of them that can be open, in millionths.
+    pub open_per_million_max: u32,
     /// How long it stays open before it lets one attempt through.
     pub open_ns: u64,
 }

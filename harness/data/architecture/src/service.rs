@@ -2,7 +2,7 @@
 
 use wrack_history::SmolStr;
 
-use crate::{Action, Cache, Call, Cost, DataId, Link, PartId, Step};
+use crate::{Action, Cache, Call, Cost, DataId, Lifecycle, Link, PartId, Replicas, Step};
 
 /// A stateless service or a balancer.
 #[derive(Clone, Debug, Default)]
@@ -14,19 +14,10 @@ pub struct Service {
     pub start_ns: u64,
     /// The lease that a replica needs to run jobs and consume events.
     pub lease: Option<Lease>,
-    /// Present if actions can change the number of replicas. The part then has a node for the largest number.
-    pub scaling: Option<Scaling>,
+    pub replicas: Replicas,
+    pub lifecycle: Lifecycle,
     /// The cache in the memory of each replica.
     pub local_cache: Option<Cache>,
-}
-
-/// How many replicas of a service run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Scaling {
-    /// The number at the start of a run.
-    pub initial: usize,
-    /// The smallest number.
-    pub min: usize,
 }
 
 /// One kind of work that a service does.
@@ -138,6 +129,8 @@ impl Service {
         }
         let links_ns = self.links.iter().map(Link::recovery_ns).max().unwrap_or(0);
         let lease_ns = self.lease.as_ref().map_or(0, |lease| lease.duration_ns + lease.every_ns);
-        [calls_ns, links_ns, lease_ns].into_iter().fold(self.start_ns, u64::saturating_add)
+        [calls_ns, links_ns, lease_ns, self.lifecycle.recovery_ns()]
+            .into_iter()
+            .fold(self.start_ns, u64::saturating_add)
     }
 }

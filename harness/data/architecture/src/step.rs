@@ -23,6 +23,8 @@ pub struct Step {
     pub undo: Option<Box<Step>>,
     /// Whether the request goes on if the step and its fallback fail.
     pub is_optional: bool,
+    /// Whether it runs after the response.
+    pub is_background: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -35,6 +37,8 @@ pub enum Action {
     Sequence(Vec<Step>),
     /// It takes these steps at the same time.
     Parallel(Vec<Step>),
+    /// It takes one of these steps, each with its own share of the requests.
+    OneOf(Vec<Step>),
     /// It takes these steps in sequence. Their calls to one store take effect together, or not at all.
     Transaction(Vec<Step>, Box<Transaction>),
 }
@@ -124,7 +128,9 @@ impl Call {
         // A check of the connection may have just been lost, and the next one follows after a pause.
         let attempt_ns = self.policy.timeout_ns().unwrap_or(2 * CallPolicy::KEEP_ALIVE_NS);
         let timeouts_ns = attempt_ns.saturating_mul(retries.attempts_max.into());
-        waits.fold(timeouts_ns, u64::saturating_add)
+        waits
+            .fold(timeouts_ns, u64::saturating_add)
+            .min(self.policy.total_timeout_ns.unwrap_or(u64::MAX))
     }
 }
 
@@ -135,7 +141,7 @@ impl Action {
             Self::Call(call) => [Some(call), None],
             Self::Cached(call, cache) => [Some(&cache.call), Some(call)],
             Self::Transaction(_, transaction) => [Some(&transaction.store), None],
-            Self::Sequence(_) | Self::Parallel(_) => [None, None],
+            Self::Sequence(_) | Self::Parallel(_) | Self::OneOf(_) => [None, None],
         };
         calls.into_iter().flatten()
     }
@@ -146,7 +152,7 @@ impl Action {
             Self::Call(call) => [Some(call), None],
             Self::Cached(call, cache) => [Some(call), Some(&mut cache.call)],
             Self::Transaction(_, transaction) => [Some(&mut transaction.store), None],
-            Self::Sequence(_) | Self::Parallel(_) => [None, None],
+            Self::Sequence(_) | Self::Parallel(_) | Self::OneOf(_) => [None, None],
         };
         calls.into_iter().flatten()
     }
@@ -154,7 +160,10 @@ impl Action {
     /// The steps that it consists of.
     pub fn steps(&self) -> &[Step] {
         match self {
-            Self::Sequence(steps) | Self::Parallel(steps) | Self::Transaction(steps, _) => steps,
+            Self::Sequence(steps)
+            | Self::Parallel(steps)
+            | Self::OneOf(steps)
+            | Self::Transaction(steps, _) => steps,
             Self::Call(_) | Self::Cached(..) => &[],
         }
     }
@@ -162,7 +171,10 @@ impl Action {
     /// The same steps, to change them.
     pub fn steps_mut(&mut self) -> &mut [Step] {
         match self {
-            Self::Sequence(steps) | Self::Parallel(steps) | Self::Transaction(steps, _) => steps,
+            Self::Sequence(steps)
+            | Self::Parallel(steps)
+            | Self::OneOf(steps)
+            | Self::Transaction(steps, _) => steps,
             Self::Call(_) | Self::Cached(..) => &mut [],
         }
     }
@@ -181,6 +193,7 @@ impl Step {
             fallback: None,
             undo: None,
             is_optional: false,
+            is_background: false,
         }
     }
 

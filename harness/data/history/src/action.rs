@@ -43,6 +43,7 @@ pub enum ActionKind {
     AddCapacity,
     FailOver,
     Isolate,
+    Purge,
     Repair,
     Restart,
     RollBack,
@@ -97,6 +98,7 @@ pub enum ActionEffect {
         by: i64,
     },
     RollingRestart,
+    Purge,
 }
 
 impl Part {
@@ -180,10 +182,11 @@ const PREFIX: &str = "operator-";
 
 impl ActionKind {
     /// Every kind, sorted by name.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::AddCapacity,
         Self::FailOver,
         Self::Isolate,
+        Self::Purge,
         Self::Repair,
         Self::Restart,
         Self::RollBack,
@@ -216,6 +219,7 @@ impl ActionKind {
             Self::AddCapacity => &ADD_CAPACITY,
             Self::FailOver => &FAIL_OVER,
             Self::Isolate => &ISOLATE,
+            Self::Purge => &PURGE,
             Self::Repair => &REPAIR,
             Self::Restart => &RESTART,
             Self::RollBack => &ROLL_BACK,
@@ -279,13 +283,6 @@ impl RollingPace {
             down_ns: settings.duration("down").unwrap_or(0),
             gap_ns: settings.duration("gap").unwrap_or(0),
         }
-    }
-
-    /// The pace of a `rolling-restart`, whose nodes are also out of rotation while they drain and while they start.
-    pub fn with_draining(settings: &Settings, start_ns: u64) -> Self {
-        let pace = Self::from_settings(settings);
-        let drain_ns = settings.duration("drain").unwrap_or(0);
-        Self { down_ns: drain_ns.saturating_add(pace.down_ns).saturating_add(start_ns), ..pace }
     }
 
     /// The time from the start of the action until the node at this position stops.
@@ -394,6 +391,16 @@ const ISOLATE: FaultInfo = FaultInfo {
     )
 };
 
+const PURGE: FaultInfo = FaultInfo {
+    effect: "events dropped",
+    ..info(
+        "operator-purge",
+        Lasting::Instant,
+        &[target("The queue.")],
+        "Drops every event that waits in a queue of an architecture, for all its consumers.",
+    )
+};
+
 const REPAIR: FaultInfo = FaultInfo {
     effect: "faults ended",
     ..info(
@@ -434,8 +441,8 @@ const ROLL_BACK: FaultInfo = info(
     "operator-roll-back",
     Lasting::Instant,
     &[DOWN, GAP],
-    "Halts the latest `deploy` fault, and restarts its nodes with the previous version, one after the other. \
-     Data that the new version wrote stays as it is.",
+    "Halts the latest `deploy` fault, or in an architecture the latest rollout of a `version`, and restarts its nodes with \
+     the previous version, one after the other. Data that the new version wrote stays as it is.",
 );
 
 const ROLLING_RESTART: FaultInfo = FaultInfo {
@@ -445,16 +452,21 @@ const ROLLING_RESTART: FaultInfo = FaultInfo {
         Lasting::Instant,
         &[
             target("The service or balancer, or some of its replicas."),
-            ParameterInfo::duration(
+            ParameterInfo::optional(
+                "version",
+                ParameterKind::Name,
+                "The `version` of the service that the new replicas run. Default: the current one.",
+            ),
+            ParameterInfo::optional(
                 "drain",
-                5 * SECOND,
-                "How long each replica is out of rotation before it is killed.",
+                ParameterKind::Duration,
+                "How long each replica is out of rotation before it is killed. Default: as the service's `stop` says, or 5s.",
             ),
             DOWN,
             GAP,
         ],
-        "Restarts the replicas of a service in an architecture one after the other, as a deployment does. Each \
-         leaves the rotation, is killed after `drain`, and rejoins after `down` and the service's `start`.",
+        "Replaces the replicas of a service in an architecture, as a deployment does: one after the other, or at the pace \
+         of its `rollout`. A new replica joins after `down` and the service's `start`.",
     )
 };
 
@@ -473,7 +485,7 @@ const SCALE: FaultInfo = FaultInfo {
         ],
         "Adds replicas to a service of an architecture, up to its `max_replicas`, or removes some, down to its \
          `min_replicas`. A new replica joins the rotation after the service's `start`. A removed replica leaves \
-         the rotation at once, and finishes its requests.",
+         the rotation, and finishes its work as the service's `stop` says.",
     )
 };
 

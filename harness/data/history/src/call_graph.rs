@@ -24,6 +24,8 @@ pub struct CallGraph {
     pub degraded_ns: BTreeMap<u64, u64>,
     /// The operations that repeated a step after a conflict.
     pub retried_conflicts: BTreeSet<u64>,
+    /// What the platform has seen of the services.
+    pub services: Vec<crate::capacity::ServiceUsage>,
 }
 
 /// One attempt at a call: the node that sent it, and the number that it has there.

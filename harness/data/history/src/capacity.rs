@@ -1,6 +1,7 @@
 //! The capacity of simulated nodes, and how much of it a run used.
 
 use serde::{Deserialize, Serialize};
+use smol_str::SmolStr;
 
 use crate::setting::Delay;
 use crate::{FaultKind, NodeIndex};
@@ -63,12 +64,73 @@ pub struct Usage {
     pub nodes: Vec<NodeUsage>,
     /// Whether the scenario asks about load although no node has a capacity.
     pub lacks_capacity: bool,
+    /// The services of an architecture that have a CPU limit, or whose replicas came and went.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub services: Vec<ServiceUsage>,
+}
+
+/// What the platform has seen of one service.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ServiceUsage {
+    /// The name of its part.
+    pub name: SmolStr,
+    /// Each number of replicas that its autoscaler has wanted, with the time of that decision.
+    pub scaled: Vec<(u64, u32)>,
+    /// The replicas that the platform has killed.
+    pub kills: Vec<Kill>,
+    /// The CPU of each replica, if it has a limit.
+    pub cpu: Vec<CpuUsage>,
+}
+
+/// The end of a replica's process that no fault has caused directly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Kill {
+    /// The replica.
+    pub node: NodeIndex,
+    /// When it was killed.
+    pub ns: u64,
+    /// Why.
+    pub reason: KillReason,
+}
+
+/// Why the platform has killed a replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum KillReason {
+    /// It failed its liveness probe.
+    Liveness,
+    /// It held more requests than fit into its memory.
+    Memory,
+    /// It still had work at the end of its grace period.
+    Grace,
+}
+
+/// How much of its CPU limit a replica has used.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CpuUsage {
+    /// The replica.
+    pub node: NodeIndex,
+    /// The number of requests that waited for the CPU.
+    pub throttled: u64,
+    /// The share of the limit in each second of the load, in millionths.
+    pub per_second: Vec<u32>,
+}
+
+impl CpuUsage {
+    /// The mean share in the seconds that begin within a time.
+    pub fn mean_per_million(&self, time_ns: &std::ops::Range<u64>) -> u32 {
+        let second = |ns: u64| ns.div_ceil(crate::duration::SECOND) as usize;
+        let [first, end] = [time_ns.start, time_ns.end].map(second);
+        let shares = self.per_second.iter().take(end).skip(first);
+        let sum: u64 = shares.map(|share| u64::from(*share)).sum();
+        (sum / end.saturating_sub(first).max(1) as u64).min(1_000_000) as u32
+    }
 }
 
 impl Usage {
     /// Whether there is nothing to report.
     pub fn is_empty(&self) -> bool {
-        self.nodes.is_empty() && !self.lacks_capacity
+        self.nodes.is_empty() && self.services.is_empty() && !self.lacks_capacity
     }
 
     /// The nodes, the busiest first.

@@ -185,6 +185,10 @@ pub enum ParameterKind {
     Groups,
     /// The name of a failpoint of the design.
     Failpoint,
+    /// A function of the workload, which in an architecture is an endpoint.
+    Function,
+    /// A name that the reader of its section looks up.
+    Name,
     /// A kind of message: one of [`MESSAGES`], or a kind that the design declares.
     Messages,
     /// An argument of an operation: `7`, `"a"`, `true`, `[1, 2]`. `max` bounds whole numbers.

@@ -2,12 +2,14 @@
 //!
 //! `wrack gate` creates this data, reports show it, and `gate.json` contains it.
 
+mod imported;
 mod problem;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::imported::{ChangedValue, ImportedValue};
 pub use self::problem::Problem;
 use crate::account::{Account, Conclusion};
 

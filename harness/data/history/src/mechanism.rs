@@ -63,6 +63,8 @@ pub enum Mechanism {
     LossyFailover { role: SmolStr, former: NodeIndex, successor: NodeIndex },
     /// A node had more work than it could do, and so had some `others`.
     Overloaded { node: NodeIndex, overload: Overload, others: u32 },
+    /// The platform killed replicas of a part this many times for one reason.
+    Killed { first: crate::capacity::Kill, count: u64 },
     /// Requests were sent several times: by clients, or else by other nodes to the `receiver`.
     Retries { requests: u64, attempts: u64, receiver: Option<NodeIndex> },
     /// Some clients could not reach the `leader`, or else any node.

@@ -106,6 +106,8 @@ pub enum WaitKind {
     Redelivery,
     /// Another transaction held the row.
     RowLock,
+    /// The node had used up its CPU limit.
+    Throttled,
 }
 
 impl WaitKind {

@@ -24,6 +24,14 @@ pub(crate) fn millionths(number: &str) -> Option<u32> {
     scaled(number, 1_000_000)?.try_into().ok()
 }
 
+/// Reads a number of cores, `0.25` or `250m`, in thousandths.
+pub(crate) fn millicores(text: &str) -> Option<u64> {
+    match text.strip_suffix('m') {
+        Some(thousandths) => scaled(thousandths, 1),
+        None => scaled(text, 1_000),
+    }
+}
+
 /// Reads `2%` or `99.9%` in millionths.
 pub(crate) fn share(text: &str) -> Result<u32, String> {
     let Some(number) = text.trim().strip_suffix('%') else {

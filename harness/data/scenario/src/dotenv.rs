@@ -45,6 +45,30 @@ impl Dotenv<'_> {
         Ok(())
     }
 
+    /// Every assignment with its position, whatever else the file has. A value that needs an unknown variable is `None`.
+    pub fn assignments(text: &str) -> Vec<(String, usize, Option<String>)> {
+        // The variables of this process would make a scenario depend on the machine.
+        let mut file = Dotenv { outer: Some(&|_| None), ..Dotenv::default() };
+        let mut assignments = Vec::new();
+        let mut rest = text.trim_start();
+        while let Some(line) = rest.lines().next() {
+            let at = text.len() - rest.len();
+            let after = file.assign(rest, line).ok();
+            if let Some((left, _)) = line.split_once(['=', ':']).filter(|_| !line.starts_with('#'))
+            {
+                let name = left.strip_prefix("export ").unwrap_or(left).trim();
+                let is_known = after.is_some() && std::mem::take(&mut file.unset).is_empty();
+                assignments.push((
+                    name.into(),
+                    at,
+                    file.variables.get(name).filter(|_| is_known).cloned(),
+                ));
+            }
+            rest = after.unwrap_or(&rest[line.len()..]).trim_start();
+        }
+        assignments
+    }
+
     /// Reads the assignment at the beginning of a text, whose first line is given. Returns what follows it.
     fn assign<'t>(&mut self, text: &'t str, line: &str) -> Result<&'t str, Unusable> {
         let sign = line.find(|c| c == '=' || (c == ':' && self.outer.is_some()));

@@ -85,6 +85,18 @@ impl<'a> Fields<'a> {
         }
     }
 
+    /// Reads the table under `key`, or its defaults if the value is `true`; `None` if it is `false` or absent.
+    pub fn switch<T>(&mut self, key: Key, read: impl FnOnce(&mut Self) -> T) -> Option<T> {
+        let mut table = match self.get(key.name)?.get_ref().as_bool() {
+            Some(false) => return None,
+            Some(true) => self.empty(key.name),
+            None => self.section(key.name),
+        };
+        let value = read(&mut table);
+        table.finish();
+        Some(value)
+    }
+
     /// A table without entries under `key`.
     pub fn empty(&self, key: &str) -> Self {
         let (span, path) = (self.span.clone(), self.path_of(key));

@@ -93,6 +93,7 @@ impl From<ParameterKind> for Form {
             ParameterKind::Failpoint => FAILPOINT,
             ParameterKind::Messages => MESSAGES,
             ParameterKind::Value { .. } => OPERATION_VALUE,
+            ParameterKind::Function | ParameterKind::Name => Self::Text,
             ParameterKind::Flag => Self::Flag,
             ParameterKind::Choice(names) => Self::Choice(names),
             ParameterKind::Integer { min, max } => Self::Whole(min, max),

@@ -73,8 +73,8 @@ pub use diagnostic::{Diagnostic, Diagnostics, Related, Span};
 pub use fault_support::FaultLayer;
 pub use imports::shared::OriginalArchitecture;
 pub use imports::{
-    Complete, ImportKind, architecture_file, bring_in as bring_in_files, value_files,
-    without_imports,
+    Complete, ImportKind, Opened, architecture_file, bring_in as bring_in_files,
+    kubernetes::DeployedWorkload, kubernetes::workloads_in, value_files, without_imports,
 };
 pub use objective::{metric_of, names as objective_names};
 pub use openslo::{import as bring_in_openslo, read as read_openslo, unused as unused_in_openslo};

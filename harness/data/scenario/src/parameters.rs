@@ -115,10 +115,11 @@ pub(crate) fn setting<'a>(
         ParameterKind::Delay => crate::delay::delay(item, &path, findings).map(Setting::Delay),
         ParameterKind::Target => target::target(item, &path, findings, scope).map(Setting::Target),
         ParameterKind::Groups => target::groups(item, &path, findings, scope).map(Setting::Groups),
-        ParameterKind::Failpoint | ParameterKind::Messages => {
+        ParameterKind::Failpoint | ParameterKind::Function | ParameterKind::Messages => {
             let name = fields.keep(info.name, value::name(item))?;
             let known = match info.kind {
                 ParameterKind::Failpoint => scope.failpoint(&name, item.span()),
+                ParameterKind::Function => scope.function(&name, item.span()),
                 _ => scope.messages(&name, item.span()),
             };
             fields.accept(known).map(|()| Setting::Choice(name))
@@ -135,6 +136,7 @@ fn simple(kind: ParameterKind, item: &Item) -> Result<Setting, ParseError> {
         ParameterKind::PerMillion => Setting::PerMillion(value::share(item)?),
         ParameterKind::Flag => Setting::Flag(value::flag(item)?),
         ParameterKind::Choice(names) => Setting::Choice(value::choice(item, names)?),
+        ParameterKind::Name => Setting::Choice(value::name(item)?),
         ParameterKind::Value { max } => Setting::Value(value::value(item, max)?),
         other => unreachable!("{other:?} is not read from a single value"),
     })

@@ -168,6 +168,11 @@ pub enum DiskModel {
 }
 
 impl Scenario {
+    /// The number of zones, if its regions are the zones of an architecture.
+    pub fn zones(&self) -> Option<usize> {
+        self.architecture.as_ref()?.zones
+    }
+
     /// The system in the place of its design.
     pub fn system(&self) -> Option<&System> {
         self.subject.as_ref().map(|subject| &subject.system)

@@ -160,6 +160,12 @@ impl<'a> Scope<'a> {
         format!("function of `{}`", workload.name)
     }
 
+    /// Checks the name of an endpoint, or of a function of the workload.
+    pub fn function(&self, name: &str, span: Span) -> Result<(), ParseError> {
+        let Some(workload) = self.workload else { return Ok(()) };
+        position(&self.function_noun(workload), name, span, workload.functions).map(drop)
+    }
+
     /// Checks the name of a node.
     pub fn node(&self, name: &str, span: Span) -> Result<(), ParseError> {
         let Some(nodes) = &self.nodes else {

@@ -40,6 +40,7 @@ pub(crate) const ROOT: Table = Table::of(&[
     variants::VARIANT,
     environment::NETWORK,
     region::SECTION,
+    architecture::zones::ZONES,
     route::SECTION,
     capacity::SECTION,
     environment::DISK,

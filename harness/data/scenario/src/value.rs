@@ -28,8 +28,8 @@ fn found(value: &DeValue) -> &'static str {
     }
 }
 
-/// The digits of a number, for a help text that shows how to write it with its unit.
-fn digits<'a>(item: &'a Item) -> Option<&'a str> {
+/// The digits of a number.
+pub(crate) fn digits<'a>(item: &'a Item) -> Option<&'a str> {
     match item.get_ref() {
         DeValue::Integer(integer) => Some(integer.as_str()),
         DeValue::Float(float) => Some(float.as_str()),

@@ -167,6 +167,7 @@ impl Writer<'_> {
             .optional(heading::REVISION.name, scenario.revision)
             .optional(system::SECTION.name, system_file.and_then(|file| self.path_to(file)))
             .optional(ARCHITECTURE.name, architecture_file.and_then(|file| self.path_to(file)))
+            .optional(architecture::zones::ZONES.name, scenario.zones())
             .0
     }
 

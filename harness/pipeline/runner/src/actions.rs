@@ -136,7 +136,12 @@ impl Evidence<'_> {
         let ended_ns = self.action.healed_ns.unwrap_or(heal_ns);
         let is_idle = self.action.effect == 0;
         match kind {
-            ActionKind::AddCapacity | ActionKind::Repair | ActionKind::RollBack if is_idle => {
+            ActionKind::AddCapacity
+            | ActionKind::Purge
+            | ActionKind::Repair
+            | ActionKind::RollBack
+                if is_idle =>
+            {
                 Ending::failed(began_ns, ActionReason::NothingToChange)
             }
             ActionKind::ShedLoad | ActionKind::ShiftLoad if is_idle => {
@@ -144,15 +149,16 @@ impl Evidence<'_> {
             }
             ActionKind::AddCapacity
             | ActionKind::Isolate
+            | ActionKind::Purge
             | ActionKind::Repair
             | ActionKind::ShedLoad => Ending::done(began_ns),
             ActionKind::FailOver => self.failover(began_ns),
             ActionKind::Restart => self.restart(began_ns, ended_ns),
+            ActionKind::RollBack if self.scenario.architecture.is_some() => self.rollout(ended_ns),
+            ActionKind::RollingRestart => self.rollout(ended_ns),
             ActionKind::RollBack => self.rollback(began_ns, ended_ns),
             ActionKind::Scale => self.scale(began_ns),
-            ActionKind::RollingRestart | ActionKind::Set => {
-                self.rolling_restart(began_ns, ended_ns)
-            }
+            ActionKind::Set => self.rolling_restart(began_ns, ended_ns),
             ActionKind::ShiftLoad => self.drain(began_ns),
             ActionKind::Stop => self.stop(began_ns),
         }
@@ -265,6 +271,14 @@ impl Evidence<'_> {
         Ending::failed(ended_ns, ActionReason::StillDown { nodes: down })
     }
 
+    /// The rollout of an architecture lasts until its new replicas are ready, or else until the fault phase ends.
+    fn rollout(&self, ended_ns: u64) -> Ending {
+        if ended_ns < self.faults_end_ns() {
+            return Ending::done(ended_ns);
+        }
+        Ending::pending(ended_ns, ActionReason::NotRestarted { nodes: self.action.nodes.clone() })
+    }
+
     /// A node that a fault keeps down gets its new settings when it boots, so the action is done only then.
     fn rolling_restart(&self, began_ns: u64, ended_ns: u64) -> Ending {
         let mut done_ns = began_ns;
@@ -279,9 +293,7 @@ impl Evidence<'_> {
                 |boot: &FactRecord| boot.ns >= self.faults_end_ns() && boot.ns > turn.end;
             match self.facts_from(turn.start).find(is_boot) {
                 _ if turn.end > self.faults_end_ns() => unfinished.push(node.clone()),
-                Some(boot) if !is_booted_by_wrack(boot) => {
-                    done_ns = done_ns.max(boot.ns + self.start_ns(node))
-                }
+                Some(boot) if !is_booted_by_wrack(boot) => done_ns = done_ns.max(boot.ns),
                 _ => down.push(node.clone()),
             }
         }
@@ -308,8 +320,7 @@ impl Evidence<'_> {
 
     /// Each node of a rolling restart, with the time for which it is planned not to serve.
     fn turns(&self, began_ns: u64) -> impl Iterator<Item = (&SmolStr, Range<u64>)> {
-        let start_ns = self.action.nodes.first().map_or(0, |node| self.start_ns(node));
-        let pace = RollingPace::with_draining(&self.action.settings, start_ns);
+        let pace = RollingPace::from_settings(&self.action.settings);
         self.action.nodes.iter().enumerate().map(move |(position, node)| {
             let stop_ns = began_ns.saturating_add(pace.stop_ns(position));
             (node, stop_ns..stop_ns.saturating_add(pace.down_ns))

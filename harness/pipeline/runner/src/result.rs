@@ -89,6 +89,7 @@ pub(crate) fn describe_with_figures(
         nodes: names,
         usage: Usage {
             nodes: recording.usage,
+            services: record.call_graph.iter().flat_map(|graph| graph.services.clone()).collect(),
             lacks_capacity: scenario.lacks_capacity() && design.abilities.runs_on_any_engine,
         },
         regions: scenario.regions.clone(),

@@ -172,7 +172,12 @@ impl Stage {
         let mut moves = Vec::new();
         if let Some(service) = part.service() {
             moves.extend((part.nodes.len() > 1).then(|| Move::Drain { node: node() }));
-            moves.extend(service.scaling.map(|_| Move::Scale { service: part.name.to_string() }));
+            moves.extend(
+                service
+                    .replicas
+                    .can_scale()
+                    .then(|| Move::Scale { service: part.name.to_string() }),
+            );
         }
         if part.store().is_some_and(|store| store.entries.contains(&index))
             && !part.roles().is_empty()

@@ -1,10 +1,10 @@
 //! Executes the [actions](wrack_history::action) of operators. The schedule ends the faults that an action mends.
 
-mod drain_and_restart;
 mod load;
 pub(crate) mod nodes;
 mod roll_back;
 mod rolling;
+mod rollout;
 pub(crate) mod scale;
 mod set;
 
@@ -37,14 +37,13 @@ pub(crate) fn entry(kind: ActionKind) -> FaultEntry {
         ActionKind::AddCapacity => entry(HARMLESS, nodes::add_capacity),
         ActionKind::FailOver => entry(HARMLESS, nodes::fail_over),
         ActionKind::Isolate => entry(crate::entry(FaultKind::Partition).profile, isolate),
+        ActionKind::Purge => entry(HARMLESS, nodes::purge),
         ActionKind::Repair => entry(HARMLESS, nodes::repair),
         ActionKind::Restart | ActionKind::Stop => {
             entry(restarting(StopTime::AtInjection), nodes::kill)
         }
         ActionKind::RollBack => entry(restarting(StopTime::Rolling), roll_back::build),
-        ActionKind::RollingRestart => {
-            entry(restarting(StopTime::Rolling), drain_and_restart::build)
-        }
+        ActionKind::RollingRestart => entry(restarting(StopTime::Rolling), rollout::build),
         ActionKind::Scale => entry(HARMLESS, scale::build),
         ActionKind::Set => entry(restarting(StopTime::Rolling), set::build),
         ActionKind::ShedLoad => entry(of_load, load::shed),

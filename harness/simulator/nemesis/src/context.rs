@@ -53,6 +53,7 @@ pub struct FaultContext<'a> {
     pub(crate) source: Option<NodeId>,
     /// The targets resolved so far, in order.
     pub(crate) resolved: Vec<(Target, Vec<NodeId>)>,
+    pub(crate) faults_end_ns: u64,
     /// Names of nodes that stay down; set only for the heal at the end.
     pub(crate) stays_down: &'a [SmolStr],
     /// The home server of each client; empty if clients take the servers in turn.
@@ -71,6 +72,12 @@ impl FaultContext<'_> {
     pub(crate) fn crash(&mut self, node: NodeId, tail: TailChance) {
         *self.stopped += u64::from(self.world.is_up(node));
         self.world.crash(self.handle, node, tail);
+    }
+
+    /// Keeps the host of a node up when its process ends.
+    pub(crate) fn refuse_connections(&mut self, node: NodeId) {
+        self.world.refuse_connections(self.handle, node);
+        self.platform.inspect(|platform| platform.watch_exit(node));
     }
 
     /// All members: servers, then clients.

@@ -139,7 +139,7 @@ impl FaultBehaviour for Crash {
         }
         if self.host_stays_up {
             for node in &nodes {
-                context.world.refuse_connections(context.handle, *node);
+                context.refuse_connections(*node);
             }
         }
         let injected = self.down.crash(nodes, self.tail, context);

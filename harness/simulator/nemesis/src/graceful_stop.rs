@@ -89,7 +89,7 @@ impl FaultBehaviour for NodeStop {
         self.deadline_ns = context.world.now_ns().saturating_add(self.grace_ns);
         self.running.clone_from(&nodes);
         for node in &nodes {
-            context.world.refuse_connections(context.handle, *node);
+            context.refuse_connections(*node);
         }
         self.turn(context);
         for node in &self.running {

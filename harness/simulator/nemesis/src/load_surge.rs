@@ -35,6 +35,7 @@ no effect in a scenario with explicit operations, because there is no load to mu
             "Factor by which the request rate increases.",
         )
         .drawn_from(2, 10),
+        ParameterInfo::optional("endpoint", ParameterKind::Function, "The only endpoint or function whose rate increases."),
         ParameterInfo::share("hot", 0, "Share of operations that address the hot key."),
         ParameterInfo::new(
             "target",

@@ -279,10 +279,16 @@ impl Nemesis {
 
 impl Controller for Nemesis {
     fn next_ns(&self) -> Option<u64> {
-        self.agenda.next_ns()
+        let of_platform = self.terms.platform.as_ref().and_then(|platform| platform.next_ns());
+        self.agenda.next_ns().into_iter().chain(of_platform).min()
     }
 
     fn act(&mut self, world: &mut dyn World) {
+        if let Some(platform) = &self.terms.platform
+            && platform.next_ns().is_some_and(|ns| ns <= world.now_ns())
+        {
+            platform.act(world);
+        }
         while let Some((due_ns, step, name)) = self.agenda.pop(world.now_ns()) {
             self.take(due_ns, step, name, world);
         }

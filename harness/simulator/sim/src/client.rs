@@ -284,6 +284,14 @@ impl<P: Payload> Client<P> {
     fn invoke(&mut self, cx: &mut Cx<'_, Self>) {
         let Some(mut planned) = self.next.take() else { return };
         self.next = self.coming.next();
+        let client = u64::from(self.plan.client);
+        if self
+            .surge
+            .as_ref()
+            .is_some_and(|surge| surge.skips(cx.seed(), client, planned.number, &planned.function))
+        {
+            return self.wait_for_next(cx);
+        }
         self.apply_surge(&mut planned, cx);
         let placement = self.pools.place(cx.seed(), self.plan.client, planned.number);
         let choice = self.pick_target(placement, &planned, cx);

@@ -272,6 +272,8 @@ fn parameter(info: &ParameterInfo) -> (String, String) {
         ParameterKind::Target => "target".into(),
         ParameterKind::Groups => "groups of targets".into(),
         ParameterKind::Value { .. } => "value of an operation".into(),
+        ParameterKind::Function => "endpoint or function".into(),
+        ParameterKind::Name => "name".into(),
         ParameterKind::Failpoint => "failpoint of the design".into(),
         ParameterKind::Messages => "all | requests | responses | peers | kind of the design".into(),
     };

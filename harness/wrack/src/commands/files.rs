@@ -9,7 +9,7 @@ use wrack_runner::Catalogue;
 use wrack_runs::search::regression;
 use wrack_scenario::folder::{self, Listing, Skipped};
 use wrack_scenario::{
-    ALTERNATIVE, Given, ImportKind, Override, Scenario, bring_in_files, bring_in_openslo,
+    ALTERNATIVE, Given, ImportKind, Opened, Override, Scenario, bring_in_files, bring_in_openslo,
     bring_in_system, design_of, is_other_file, is_playlist, read_openslo, resembles_scenario,
     system_file, value_files, with_overrides,
 };
@@ -273,12 +273,13 @@ pub fn scenario_text(source: &Source, catalogue: &Names) -> Result<String, Failu
     let path = source.path().display().to_string();
     let complete = bring_in_files(&path, &text, |file, kind| {
         let file = source.beside(file);
-        let text = file.imported_text()?;
-        match kind {
-            ImportKind::Values => Ok(text),
-            ImportKind::Architecture => {
-                bring_in_slos(&file, &text, catalogue).map_err(|failure| failure.message)
+        match (file.imported()?, kind) {
+            (Opened::Text(text), ImportKind::Architecture) => {
+                bring_in_slos(&file, &text, catalogue)
+                    .map(Opened::Text)
+                    .map_err(|failure| failure.message)
             }
+            (opened, _) => Ok(opened),
         }
     });
     let complete = complete.map_err(|diagnostics| {

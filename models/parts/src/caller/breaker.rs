@@ -41,6 +41,10 @@ impl BreakerState {
         self.next_trial_ns.get().is_none_or(|trial_ns| process.now() >= trial_ns)
     }
 
+    pub(crate) fn is_open(&self) -> bool {
+        self.next_trial_ns.get().is_some()
+    }
+
     /// Admits an attempt, unless the breaker is open and no trial is due.
     pub fn admit(&self, process: &Process<'_>) -> Option<Pass> {
         if !self.would_admit(process) {
@@ -53,8 +57,14 @@ impl BreakerState {
         Some(Pass { is_trial })
     }
 
-    /// Records the outcome of an attempt. Returns whether that has opened the breaker.
-    pub fn record(&self, process: &Process<'_>, pass: Pass, is_ok: bool) -> bool {
+    /// Records the outcome of an attempt. Returns whether that has opened the breaker, which `may_open` can prevent.
+    pub fn record(
+        &self,
+        process: &Process<'_>,
+        pass: Pass,
+        is_ok: bool,
+        may_open: impl FnOnce() -> bool,
+    ) -> bool {
         let Some(settings) = self.settings else { return false };
         if self.next_trial_ns.get().is_some() {
             // Attempts from before it opened say nothing new.
@@ -70,7 +80,12 @@ impl BreakerState {
         let is_full = latest.len() > settings.window as usize;
         let forgets_failure = is_full && latest.pop_front() == Some(true);
         self.failures.update(|failures| failures + u32::from(!is_ok) - u32::from(forgets_failure));
-        if self.failures.get() < settings.failures {
+        let [failures, calls] = [u64::from(self.failures.get()), latest.len() as u64];
+        let has_enough = failures >= settings.failures.into() && calls >= settings.calls_min.into();
+        if !has_enough
+            || failures * 1_000_000 < calls * u64::from(settings.share_per_million)
+            || !may_open()
+        {
             return false;
         }
         latest.clear();

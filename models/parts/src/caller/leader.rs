@@ -55,7 +55,9 @@ impl Caller<'_> {
             answer = Some(asking.await);
         }
         let result = self.interpret(call, answer);
-        request.into_iter().for_each(|request| request.end(self.process, result.is_ok()));
+        request
+            .into_iter()
+            .for_each(|request| request.end(call.link, self.process, result.is_ok()));
         result
     }
 

@@ -80,7 +80,7 @@ impl<'a> LinkState<'a> {
             .flat_map(|part| part.store().map_or(&part.nodes, |store| &store.entries).clone());
         let replica = |id| Replica {
             id,
-            is_near: process.deployment.is_same_region(process.id(), id),
+            is_near: !settings.prefers_near || process.deployment.is_same_region(process.id(), id),
             in_flight: Cell::new(0),
             ejection: BreakerState::new(settings.ejection),
         };
@@ -109,6 +109,14 @@ impl<'a> LinkState<'a> {
         if deployment.is_drained(node) {
             deployment.count_moved(node);
         }
+    }
+
+    /// Whether the limit on ejections allows one more.
+    fn may_eject(&self, deployment: &Deployment) -> bool {
+        let known = self.replicas.iter().filter(|replica| deployment.is_in_service(replica.id));
+        let ejected = known.clone().filter(|replica| replica.ejection.is_open()).count() as u64;
+        let share = self.settings.ejection.map_or(0, |ejection| ejection.open_per_million_max);
+        share == 1_000_000 || (ejected + 1) * 1_000_000 <= known.count() as u64 * u64::from(share)
     }
 
     /// Adds the share of a retry that a new call earns.
@@ -140,9 +148,10 @@ impl InFlight<'_> {
         self.pass.is_some_and(|pass| pass.is_trial)
     }
 
-    pub fn end(self, process: &Process<'_>, is_ok: bool) {
+    pub fn end(self, link: &LinkState<'_>, process: &Process<'_>, is_ok: bool) {
         let Replica { id, ejection, .. } = self.replica;
-        if self.pass.is_some_and(|pass| ejection.record(process, pass, is_ok)) {
+        let may_eject = || link.may_eject(process.deployment);
+        if self.pass.is_some_and(|pass| ejection.record(process, pass, is_ok, may_eject)) {
             let name = &process.architecture().nodes[id.index()];
             process.log(|| format!("WARN ejected {name} after repeated failures"));
         }
@@ -196,6 +205,14 @@ impl Caller<'_> {
             }
             Balancing::Random => {
                 candidates.max_by_key(|_| self.process.random(|stream| stream.word()))
+            }
+            Balancing::TwoChoices => {
+                let candidates = SmallVec::<usize, 16>::from_iter(candidates);
+                let two = [(); 2]
+                    .map(|()| self.process.random(|stream| stream.pick(&candidates).copied()));
+                two.into_iter()
+                    .flatten()
+                    .min_by_key(|position| link.replicas[*position].in_flight.get())
             }
             Balancing::Hash => candidates.max_by_key(|position| {
                 shard_weight(&call.outgoing.request.key, link.replicas[*position].id)

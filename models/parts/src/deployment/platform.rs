@@ -1,22 +1,14 @@
-//! What operators change in a running architecture: the replicas in rotation, and the number of workers.
-//!
-//! A spare replica is a node that nobody calls, and that starts no work of its own. Callers learn of a change at once.
+//! What operators and controllers change in a running architecture: its replicas, and their workers.
 
-use wrack_sim::NodeId;
 use wrack_sim::engine::WorkerReading;
-use wrack_sim::platform::Platform;
+use wrack_sim::network::FaultHandle;
+use wrack_sim::platform::{Platform, Rollout};
+use wrack_sim::{NodeId, World};
 
-use super::{DeployedNode, Deployment};
-
-/// The time at which a spare replica joins the rotation.
-pub(super) const NEVER: u64 = u64::MAX;
+use super::Deployment;
+use super::controller::Controller;
 
 impl Deployment {
-    /// Whether a node has been added, and has started since.
-    pub(crate) fn is_in_service(&self, node: NodeId) -> bool {
-        self.nodes[node.index()].joins_ns.get() <= self.true_ns.get()
-    }
-
     pub(crate) fn is_drained(&self, node: NodeId) -> bool {
         self.nodes[node.index()].drains.get() > 0
     }
@@ -30,46 +22,128 @@ impl Deployment {
     pub(crate) fn workers(&self, node: NodeId) -> Option<u32> {
         self.nodes[node.index()].workers.get()
     }
-}
 
-impl DeployedNode {
-    /// Keeps the node out of service from now until `joins_ns`.
-    pub(super) fn join_at(&self, now_ns: u64, joins_ns: u64) {
-        self.joins_ns.set(joins_ns);
-        if let Some(meter) = &self.meter {
-            meter.borrow_mut().suspend(now_ns, joins_ns);
+    pub(super) fn adopt_workers_of_version(&self, id: NodeId) {
+        let node = &self.nodes[id.index()];
+        node.workers.set(self.part_at(id).admission.workers);
+        if let Some((meter, workers)) = node.meter.as_ref().zip(node.workers.get()) {
+            meter.borrow_mut().resize(self.true_ns.get(), workers);
         }
+    }
+
+    /// Keeps a node from doing and measuring work until this time.
+    pub(super) fn serve_from(&self, node: NodeId, starts_ns: u64) {
+        self.replica(node).starts_ns.set(starts_ns);
+        if let Some(meter) = &self.nodes[node.index()].meter {
+            meter.borrow_mut().suspend(self.true_ns.get(), starts_ns);
+        }
+    }
+
+    /// Changes the controller of a node's service, and lets it act.
+    fn direct(&self, node: NodeId, world: &mut dyn World, change: impl FnOnce(&mut Controller)) {
+        self.true_ns.set(world.now_ns());
+        if let Some(controller) = self.controllers.borrow_mut().get_mut(&self.part_of(node)) {
+            change(controller);
+            controller.act(self, world);
+        }
+    }
+
+    /// The number of replicas that the service of a node would want after a change.
+    fn wanted_after(&self, node: NodeId, by: i64) -> Option<usize> {
+        let replicas = self.part_at(node).service()?.replicas;
+        let wanted = self.controllers.borrow()[&self.part_of(node)].wanted;
+        Some(wanted.saturating_add_signed(by as isize).clamp(replicas.min, replicas.max))
     }
 }
 
 impl Platform for Deployment {
+    fn next_ns(&self) -> Option<u64> {
+        self.controllers.borrow().values().filter_map(|controller| controller.next_ns).min()
+    }
+
+    fn act(&self, world: &mut dyn World) {
+        let now_ns = world.now_ns();
+        self.true_ns.set(now_ns);
+        for controller in self.controllers.borrow_mut().values_mut() {
+            if controller.next_ns.is_some_and(|ns| ns <= now_ns) {
+                controller.act(self, world);
+            }
+        }
+    }
+
     fn is_spare(&self, node: NodeId) -> bool {
-        self.nodes.get(node.index()).is_some_and(|node| node.joins_ns.get() == NEVER)
+        let is_unused = |controller: &Controller| {
+            controller.pods.iter().any(|pod| pod.node == node && !pod.is_active())
+        };
+        let part = self.nodes.get(node.index()).map(|node| node.part);
+        part.is_some_and(|part| self.controllers.borrow().get(&part).is_some_and(is_unused))
     }
 
     fn replicas_to_scale(&self, node: NodeId, by: i64) -> Vec<NodeId> {
-        let part = self.architecture.part(self.part_of(node));
-        let Some(scaling) = part.service().and_then(|service| service.scaling) else {
+        let Some(wanted) = self.wanted_after(node, by) else { return Vec::new() };
+        self.controllers.borrow()[&self.part_of(node)].difference(wanted)
+    }
+
+    fn scale(&self, node: NodeId, by: i64, world: &mut dyn World) {
+        if let Some(wanted) = self.wanted_after(node, by) {
+            self.direct(node, world, |controller| controller.wanted = wanted);
+        }
+    }
+
+    fn roll_out(
+        &self,
+        nodes: &[NodeId],
+        version: Option<&str>,
+        rollout: Rollout,
+        world: &mut dyn World,
+    ) {
+        self.direct(nodes[0], world, |controller| {
+            let mut versions = self.architecture.versions.iter();
+            let version = versions
+                .position(|one| one.id == controller.part && Some(one.name.as_str()) == version);
+            if version.is_some() {
+                self.replaced_versions.borrow_mut().push((nodes[0], controller.version));
+                controller.version = version;
+            }
+            controller.rollout = Some(rollout);
+            controller.pods.iter_mut().for_each(|pod| pod.is_outdated = nodes.contains(&pod.node));
+        });
+    }
+
+    fn roll_back(&self, rollout: Rollout, world: &mut dyn World) -> Vec<NodeId> {
+        let Some((node, version)) = self.replaced_versions.borrow_mut().pop() else {
             return Vec::new();
         };
-        // The newest replicas are removed first, so the spare ones are always the last nodes of the part.
-        let nodes = Vec::from_iter(part.nodes.clone().map(NodeId));
-        let running = nodes.partition_point(|node| !self.is_spare(*node));
-        let wanted = running.saturating_add_signed(by as isize).clamp(scaling.min, nodes.len());
-        nodes[running.min(wanted)..running.max(wanted)].to_vec()
+        let mut nodes = Vec::new();
+        self.direct(node, world, |controller| {
+            controller.version = version;
+            controller.rollout = Some(rollout);
+            for pod in &mut controller.pods {
+                pod.is_outdated =
+                    pod.is_active() && self.replica(pod.node).version.get() != version;
+                nodes.extend(pod.is_outdated.then_some(pod.node));
+            }
+        });
+        nodes
     }
 
-    fn start_ns(&self, node: NodeId) -> u64 {
-        self.architecture.part(self.part_of(node)).service().map_or(0, |service| service.start_ns)
+    fn is_rolling_out(&self, action: FaultHandle) -> bool {
+        self.controllers
+            .borrow()
+            .values()
+            .any(|controller| controller.rollout.is_some_and(|it| it.action == action))
     }
 
-    fn add_replica(&self, node: NodeId, now_ns: u64) {
-        let start_ns = self.start_ns(node);
-        self.nodes[node.index()].join_at(now_ns, now_ns.saturating_add(start_ns).min(NEVER - 1));
+    fn halt(&self, action: FaultHandle) {
+        let mut controllers = self.controllers.borrow_mut();
+        let own = controllers
+            .values_mut()
+            .filter(|controller| controller.rollout.is_some_and(|it| it.action == action));
+        own.for_each(Controller::halt);
     }
 
-    fn remove_replica(&self, node: NodeId, now_ns: u64) {
-        self.nodes[node.index()].join_at(now_ns, NEVER);
+    fn watch_exit(&self, node: NodeId) {
+        self.replica(node).has_live_host.set(true);
     }
 
     fn begin_drain(&self, node: NodeId) {
@@ -97,7 +171,11 @@ impl Platform for Deployment {
 
     fn read_workers(&self, node: NodeId, now_ns: u64) -> Option<WorkerReading> {
         let node = &self.nodes[node.index()];
-        let meter = node.meter.as_ref().filter(|_| node.joins_ns.get() <= now_ns)?;
-        Some(meter.borrow_mut().read(now_ns))
+        let meter = node.meter.as_ref().filter(|_| node.replica.starts_ns.get() <= now_ns);
+        let mut reading = meter.map(|meter| meter.borrow_mut().read(now_ns));
+        if let Some(events) = node.backlogs.iter().map(|backlog| backlog.get()).max() {
+            reading.get_or_insert_default().waiting += events as u64;
+        }
+        reading
     }
 }

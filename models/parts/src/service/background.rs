@@ -57,11 +57,12 @@ impl Replica<'_> {
     async fn until_active(&self) {
         self.process.ready().await;
         self.process.until_in_service().await;
-        self.activated.wait(|| self.is_active.get() && !self.process.is_stopping()).await;
+        let takes_events = || self.process.deployment.takes_events(self.process.id());
+        self.activated.wait(|| self.is_active.get() && takes_events()).await;
     }
 
     /// Does the endpoint's own work and takes its steps. An error means that the work has to be done again.
-    async fn work_on(&self, job: &Job<'_>, origin: u64) -> Result<(), CallError> {
+    pub(super) async fn work_on(&self, job: &Job<'_>, origin: u64) -> Result<(), CallError> {
         if self.service.lease.is_some() && self.process.architecture().tracks_holders {
             job.knowledge.borrow_mut().holder = Some((self.process.id().0, self.term.get()));
         }

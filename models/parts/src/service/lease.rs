@@ -7,6 +7,7 @@
 
 use wrack_architecture::Lease;
 use wrack_history::Value;
+use wrack_history::capacity::KillReason;
 use wrack_sim::Reply;
 
 use super::Replica;
@@ -52,6 +53,7 @@ impl Replica<'_> {
         let mut term = 0;
         process.report_role(Lease::STANDBY, term);
         process.ready().await;
+        process.until_in_service().await;
         process.sleep(process.phase(lease.every_ns)).await;
         // The replica that starts first wins, so both outcomes need a phase that does not depend on that race.
         for standby_ns in process.periods(lease.every_ns) {
@@ -69,6 +71,12 @@ impl Replica<'_> {
                 }
             }
             self.set_active(false, term);
+            if let Some(stop) = self.service.lifecycle.stop.filter(|_| process.load() > 0) {
+                process.sleep(stop.grace_ns).await;
+                if process.load() > 0 {
+                    process.deployment.doom(process.id(), KillReason::Grace);
+                }
+            }
         }
     }
 

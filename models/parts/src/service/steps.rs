@@ -65,15 +65,33 @@ impl Replica<'_> {
         steps: &[Step],
         place: Place,
     ) -> StepResult {
-        for step in steps {
+        for step in steps.iter().filter(|step| !step.is_background) {
             self.take_step(job, step, place).await?;
         }
         Ok(())
     }
 
+    /// Takes the steps that follow the response. Nobody waits for them, so they have no deadline.
+    pub(super) async fn take_background_steps(&self, job: &Job<'_>, origin: u64) {
+        job.deadline_ns.set(None);
+        for step in job.endpoint.steps.iter().filter(|step| step.is_background) {
+            _ = self.take_step(job, step, Place { origin, transaction: None }).await;
+        }
+    }
+
     fn take_step<'a>(&'a self, job: &'a Job<'_>, step: &'a Step, place: Place) -> RunningStep<'a> {
+        self.take_share_of_step(job, step, step.share_per_million, place)
+    }
+
+    fn take_share_of_step<'a>(
+        &'a self,
+        job: &'a Job<'_>,
+        step: &'a Step,
+        per_million: u32,
+        place: Place,
+    ) -> RunningStep<'a> {
         Box::pin(async move {
-            if !self.process.chance(step.share_per_million) {
+            if !self.process.chance(per_million) {
                 return Ok(());
             }
             let mut retries = step.conflict_retries;
@@ -147,6 +165,9 @@ impl Replica<'_> {
                 let steps = steps.iter().map(|step| self.take_step(job, step, place));
                 return all(steps, &job.trials).await;
             }
+            Action::OneOf(steps) => {
+                return self.take_share_of_step(job, self.pick_one(steps), 1_000_000, place).await;
+            }
             Action::Transaction(steps, transaction) => {
                 return Box::pin(self.transact(job, steps, transaction, place.origin)).await;
             }
@@ -169,6 +190,18 @@ impl Replica<'_> {
             job.result.borrow_mut().get_or_insert(value);
         }
         Ok(())
+    }
+
+    fn pick_one<'s>(&self, steps: &'s [Step]) -> &'s Step {
+        let total = steps.iter().map(|step| u64::from(step.share_per_million)).sum();
+        let mut point = self.process.random(|stream| stream.below(total));
+        let contains_point = |step: &&Step| {
+            let share = u64::from(step.share_per_million);
+            let is_inside = point < share;
+            point = point.saturating_sub(share);
+            is_inside
+        };
+        steps.iter().find(contains_point).expect("the point is below the total")
     }
 
     /// Undoes those of these steps, and of the steps inside them, that may have taken effect. The latest comes first.

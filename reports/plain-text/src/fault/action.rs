@@ -30,7 +30,9 @@ impl Wording {
             ActionEffect::RollBack if nodes.is_empty() => {
                 "no node, because none ran a new version".into()
             }
-            ActionEffect::RollBack | ActionEffect::RollingRestart => nodes.into(),
+            ActionEffect::Purge | ActionEffect::RollBack | ActionEffect::RollingRestart => {
+                nodes.into()
+            }
             ActionEffect::Scale { by } => {
                 let (direction, verb) =
                     if *by > 0 { ("out", "that added") } else { ("in", "that removed") };
@@ -68,10 +70,16 @@ pub(super) fn noun(kind: ActionKind, action: &ResolvedFault, detail: &str) -> St
             "isolation of {}",
             text::list(&Vec::from_iter(action.nodes.iter().map(|node| text::label(node))))
         ),
+        ActionKind::Purge => format!("purge of {detail}"),
         ActionKind::Repair => format!("repair of {detail}"),
         ActionKind::Restart => format!("restart of {detail}"),
         ActionKind::RollBack => format!("rollback of {detail}"),
-        ActionKind::RollingRestart => format!("rolling restart of {detail}"),
+        ActionKind::RollingRestart => match action.settings.choice("version") {
+            Some(version) => {
+                format!("rollout of version {} in the place of {detail}", text::label(&version))
+            }
+            None => format!("rolling restart of {detail}"),
+        },
         ActionKind::Scale => return format!("the {detail}"),
         ActionKind::Set => format!("change to {detail}"),
         ActionKind::ShedLoad => format!("shedding of {detail}"),

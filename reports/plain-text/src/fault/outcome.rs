@@ -101,6 +101,7 @@ pub fn explanation(action: &ResolvedFault, outcome: &ActionOutcome) -> Option<St
         ActionReason::NothingToChange => match ActionKind::from_name(&outcome.kind)? {
             ActionKind::AddCapacity => "no selected node has a `[[capacity]]`".into(),
             ActionKind::FailOver => format!("{target} was already in charge"),
+            ActionKind::Purge => "the queue was empty".into(),
             ActionKind::Repair => "there was nothing to repair".into(),
             ActionKind::RollBack => "there was nothing to roll back".into(),
             ActionKind::Scale if action.settings.integer("by") > Some(0) => {

@@ -54,6 +54,7 @@ fn sentence(run: &Run, slo: &Slo, mechanism: &Mechanism, is_first: bool) -> Opti
         Mechanism::WorkersHeld(call) => {
             format!("The workers of {} were tied up in calls to {}.", name(&call.node), path::part(run, call.peer))
         }
+        Mechanism::Killed { first, count } => format!("The platform {}.", crate::capacity::kills(run, first, *count)),
         Mechanism::TransactionHeld(call) => format!(
             "A transaction of {} kept its connection and its locks while it waited for {}.",
             name(&call.node),

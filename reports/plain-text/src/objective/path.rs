@@ -91,6 +91,7 @@ pub fn label(run: &Run, span: &Span) -> String {
         WaitKind::Blocked => format!("{node}: behind an earlier event"),
         WaitKind::Redelivery => format!("{node}: waits to redeliver"),
         WaitKind::Pool => format!("{node}: waits for a connection to {callee}"),
+        WaitKind::Throttled => format!("{node}: throttled by its CPU limit"),
         WaitKind::RowLock => format!("{node}: waits for a row lock"),
         WaitKind::Held => format!("inside {node}"),
         WaitKind::Failed(CallError::Shed) => CallError::Shed.words().into(),
@@ -221,6 +222,7 @@ fn activity(run: &Run, wait: &Wait) -> String {
         WaitKind::RowLock => {
             format!("at {node}, waiting for a row that another transaction had locked")
         }
+        WaitKind::Throttled => format!("waiting at {node}, which had used up its CPU limit"),
         WaitKind::Work => format!("waiting for {node} to finish processing"),
         WaitKind::Disk => format!("waiting for the disk at {node}"),
         WaitKind::Timer => format!("waiting for a timer at {node}"),

@@ -87,7 +87,10 @@ fn place(draft: &Draft) -> String {
 fn names_place(info: &ParameterInfo) -> bool {
     let is_named = matches!(
         info.kind,
-        ParameterKind::Choice(_) | ParameterKind::Failpoint | ParameterKind::Messages
+        ParameterKind::Choice(_)
+            | ParameterKind::Failpoint
+            | ParameterKind::Function
+            | ParameterKind::Messages
     );
     is_aim(info) || is_named
 }

@@ -37,6 +37,8 @@ pub(super) enum Tag {
     Reset,
     /// Replaces it.
     Override,
+    /// A tag of another tool, in a file that is not for Compose.
+    Foreign,
 }
 
 #[derive(Clone, Default)]

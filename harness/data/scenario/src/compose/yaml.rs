@@ -5,44 +5,62 @@ use std::collections::BTreeMap;
 use granit_parser::{Event, Parser, ScalarStyle, ScanError, StrInput};
 
 use super::node::{Entry, Node, Place, Tag, Value, Wrong};
+use crate::imports::document::{self, Lines};
 
 /// A few aliases can stand for any number of nodes.
 const NODES_MAX: usize = 100_000;
+/// The same for other files, which can hold all objects of a cluster.
+const FOREIGN_NODES_MAX: usize = 2_000_000;
 const MERGE: &str = "<<";
 
 /// The documents of the file with this number.
 ///
 /// Errors: the first mistake.
 pub(super) fn parse(text: &str, file: usize) -> Result<Vec<Node>, Wrong> {
-    let options = granit_parser::options! { flow_nesting_limit: 32, block_nesting_limit: 32 };
+    parse_as(text, file, true)
+}
+
+fn parse_as(text: &str, file: usize, is_compose: bool) -> Result<Vec<Node>, Wrong> {
+    let depth = if is_compose { 32 } else { 128 };
+    let options = granit_parser::options! { flow_nesting_limit: depth, block_nesting_limit: depth };
     let parser = Parser::new_from_str_with_options(text, options);
-    let mut tree = Tree { parser, text, file, anchors: BTreeMap::new(), count: 0 };
+    let mut tree = Tree { parser, text, file, is_compose, anchors: BTreeMap::new(), count: 0 };
     std::iter::from_fn(|| tree.node().transpose()).collect()
 }
 
-/// The documents of any YAML file, with all single values as text.
+/// The documents of any YAML file.
 ///
 /// Errors: the position of the first mistake.
-pub(crate) fn documents(text: &str) -> Result<Vec<serde_json::Value>, usize> {
-    let nodes = parse(text, 0).map_err(|wrong| wrong.mistake.span.start)?;
-    Ok(nodes.into_iter().map(without_places).collect())
+pub(crate) fn documents(text: &str, lines: &Lines) -> Result<Vec<document::Node>, usize> {
+    let nodes = parse_as(text, 0, false).map_err(|wrong| wrong.mistake.span.start)?;
+    Ok(nodes.into_iter().map(|node| with_lines(node, lines)).collect())
 }
 
-fn without_places(node: Node) -> serde_json::Value {
-    match node.value {
-        Value::Null => serde_json::Value::Null,
-        Value::Text(text) => text.into(),
-        Value::List(items) => items.into_iter().map(without_places).collect(),
-        Value::Map(entries) => {
-            entries.into_iter().map(|entry| (entry.key, without_places(entry.node))).collect()
+fn with_lines(node: Node, lines: &Lines) -> document::Node {
+    let entry = |it: Entry| {
+        (
+            it.key,
+            document::Node { line: lines.at(it.place.span.start), ..with_lines(it.node, lines) },
+        )
+    };
+    let value = match node.value {
+        _ if node.tag == Tag::Foreign => document::Value::Computed,
+        Value::Null => document::Value::Null,
+        Value::Text(text) => document::Value::Text(text),
+        Value::List(items) => {
+            document::Value::List(items.into_iter().map(|item| with_lines(item, lines)).collect())
         }
-    }
+        Value::Map(entries) => document::Value::Map(entries.into_iter().map(entry).collect()),
+    };
+    document::Node { line: lines.at(node.place.span.start), value }
 }
 
 struct Tree<'a> {
     parser: Parser<'a, StrInput<'a>>,
     text: &'a str,
     file: usize,
+    /// Whether it refuses what Compose does: other tags, and keys that are repeated or are not text.
+    is_compose: bool,
     /// The nodes with anchors, each with the number of nodes in it.
     anchors: BTreeMap<usize, (Node, usize)>,
     count: usize,
@@ -78,6 +96,9 @@ impl Tree<'_> {
                 None | Some("!") => Tag::None,
                 Some("!reset") => Tag::Reset,
                 Some("!override") => Tag::Override,
+                // In Home Assistant, Ansible or CloudFormation, such a tag is a function. On a table, it can also name a type.
+                Some(_) if !self.is_compose && matches!(value, Value::Map(_)) => Tag::None,
+                Some(_) if !self.is_compose => Tag::Foreign,
                 Some(other) => {
                     let wrong = place.wrong(format!("unknown tag `{other}`"), "has this tag");
                     return Err(wrong.help(
@@ -98,8 +119,9 @@ impl Tree<'_> {
         let circle = || place.wrong("an alias stands inside its own anchor", "leads in a circle");
         let (node, count) = self.anchors.get(&anchor).ok_or_else(circle)?;
         self.count += count;
-        if self.count > NODES_MAX {
-            let title = format!("with its aliases, the file has more than {NODES_MAX} values");
+        let most = if self.is_compose { NODES_MAX } else { FOREIGN_NODES_MAX };
+        if self.count > most {
+            let title = format!("with its aliases, the file has more than {most} values");
             return Err(place.wrong(title, "too large from here on"));
         }
         Ok(node.clone())
@@ -114,13 +136,16 @@ impl Tree<'_> {
         let (mut entries, mut merged) = (Vec::<Entry>::new(), Vec::new());
         while let Some(key) = self.node()? {
             let node = self.node()?.unwrap_or_else(|| key.with(Value::Null));
+            if !self.is_compose && key.text().is_err() {
+                continue;
+            }
             let name =
                 key.text().map_err(|wrong| wrong.help("put a text with `{` or `[` in quotes"))?;
             if name == MERGE {
                 for other in node.items() {
                     merged.extend(other.all_entries()?.iter().cloned());
                 }
-            } else if entries.iter().any(|entry| entry.key == name) {
+            } else if self.is_compose && entries.iter().any(|entry| entry.key == name) {
                 return Err(key
                     .place
                     .wrong(format!("`{name}` is set twice"), "remove one of them"));

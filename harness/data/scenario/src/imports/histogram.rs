@@ -1,5 +1,6 @@
-//! Converts a histogram in Prometheus's text exposition format into percentiles.
+//! Converts a Prometheus histogram or summary into percentiles, and reads single samples.
 
+mod samples;
 mod shape;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,8 +9,10 @@ use toml::{Table, Value};
 use wrack_history::duration;
 use wrack_history::setting::percent;
 
+use self::samples::{Labels, Sample};
 use self::shape::{Bucket, Shape};
 use super::reference::Found;
+use super::scalar;
 use crate::diagnostic::Span;
 use crate::fields::Fields;
 use crate::parse_error::ParseError;
@@ -19,6 +22,7 @@ use crate::value;
 const BUCKET: &str = "_bucket";
 const SUM: &str = "_sum";
 const BOUND: &str = "le";
+const QUANTILE: &str = "quantile";
 const MILLION: u32 = 1_000_000;
 /// The bound `+Inf`, in nanoseconds.
 const INFINITE: u64 = u64::MAX;
@@ -33,7 +37,6 @@ const SUFFIXES: [(&str, &str); 5] = [
     ("_nanoseconds", "ns"),
 ];
 
-type Labels = BTreeMap<String, String>;
 /// Cumulative counts by upper bound in nanoseconds.
 type Buckets = BTreeMap<u64, f64>;
 
@@ -65,19 +68,36 @@ impl Selector {
         Self { metric, labels, unit, max_ns: fields.read("max", value::duration) }
     }
 
+    /// The samples of the metric with this suffix. A sample without a name can belong to any metric.
+    fn named<'s>(&self, samples: &'s [Sample], suffix: &str) -> Vec<&'s Sample> {
+        let wanted = format!("{}{suffix}", self.metric);
+        let is_unnamed = |sample: &Sample| {
+            suffix != SUM && sample.labels.contains_key(BOUND) == (suffix == BUCKET)
+        };
+        samples
+            .iter()
+            .filter(|sample| {
+                sample.name.as_ref().map_or_else(|| is_unnamed(sample), |name| *name == wanted)
+            })
+            .collect()
+    }
+
     fn selects(&self, labels: &Labels) -> bool {
         self.labels.iter().all(|(name, text)| labels.get(name) == Some(text))
     }
 
+    fn named_unit(&self) -> Option<&'static str> {
+        SUFFIXES.iter().find(|(suffix, _)| self.metric.ends_with(suffix)).map(|(_, unit)| *unit)
+    }
+
     /// The nanoseconds in one unit of a bound.
     fn scale(&self) -> Option<u64> {
-        let named = SUFFIXES.iter().find(|(suffix, _)| self.metric.ends_with(suffix));
-        let unit = self.unit.as_deref().or(named.map(|(_, unit)| *unit))?;
+        let unit = self.unit.as_deref().or(self.named_unit())?;
         duration::parse(&format!("1{unit}")).ok()
     }
 }
 
-/// The histogram as a table of percentiles. Mistakes are reported at `span`.
+/// The metric as a table of percentiles, or as a single value. Mistakes are reported at `span`.
 pub(super) fn read(
     file: &str,
     text: &str,
@@ -86,9 +106,94 @@ pub(super) fn read(
 ) -> Result<Found, ParseError> {
     let metric = &selector.metric;
     let wrong = |problem: &str| {
-        ParseError::new(span.clone(), format!("`{metric}` in {file} {problem}"), "this histogram")
+        ParseError::new(span.clone(), format!("`{metric}` in {file} {problem}"), "this metric")
     };
-    let Histogram { mut buckets, sum_ns } = histogram(text, selector, wrong)?;
+    let samples = samples::read(text).map_err(wrong)?;
+    let [buckets, mut plain] = [BUCKET, ""].map(|suffix| selector.named(&samples, suffix));
+    if let Some(sample) = buckets.iter().chain(&plain).find(|sample| sample.value.is_none()) {
+        return Err(wrong(&format!("is invalid in line {}", sample.line)));
+    }
+    if buckets.is_empty() && plain.is_empty() {
+        let names = samples.iter().filter_map(|sample| sample.name.as_deref());
+        let names = Vec::from_iter(BTreeSet::from_iter(
+            names.map(|name| name.strip_suffix(BUCKET).unwrap_or(name)),
+        ));
+        return Err(wrong("is missing").help(match nearest(metric, &names) {
+            Some(near) => format!("did you mean `{near}`?"),
+            None => format!("expected lines such as `{metric}_bucket{{le=\"0.1\"}} 42`"),
+        }));
+    }
+    let scale = || {
+        selector.scale().ok_or_else(|| {
+            wrong("has no unit in its name").help("add its unit, such as `unit = \"s\"`")
+        })
+    };
+    plain.retain(|sample| selector.selects(&sample.labels));
+    let (value, notice) = match plain[..] {
+        _ if !buckets.is_empty() => {
+            let histogram =
+                histogram(&buckets, &selector.named(&samples, SUM), selector, scale()?, wrong)?;
+            of_histogram(histogram, file, selector, wrong)?
+        }
+        [] => return Err(wrong("has no series with these labels")),
+        [first, ..] if first.labels.contains_key(QUANTILE) => (
+            of_summary(&plain, scale()?, wrong)?.into(),
+            format!("read {} quantiles of {metric} from {file}", plain.len()),
+        ),
+        [only] => {
+            let number = format!("{:.6}", only.value.unwrap_or_default());
+            let unit = selector.unit.as_deref().or(selector.named_unit());
+            let value =
+                scalar::convert("", number.trim_end_matches('0').trim_end_matches('.'), unit)
+                    .map_err(|expected| wrong(&format!("is not {expected}")))?;
+            let notice = format!("read {metric} = {value} from {file}");
+            (value, notice)
+        }
+        _ => {
+            return Err(wrong("has several series")
+                .help("select one with `labels`, or save the result of a query with `sum`"));
+        }
+    };
+    Ok(Found { value, notice, values: Vec::new() })
+}
+
+/// The quantiles of different series cannot be added up.
+fn of_summary(
+    samples: &[&Sample],
+    scale: u64,
+    wrong: impl Fn(&str) -> ParseError,
+) -> Result<Table, ParseError> {
+    let mut points = BTreeMap::new();
+    for sample in samples {
+        let quantile = sample
+            .labels
+            .get(QUANTILE)
+            .and_then(|text| text.parse().ok())
+            .filter(|it| (0.0..=1.0).contains(it));
+        let quantile =
+            quantile.ok_or_else(|| wrong(&format!("is invalid in line {}", sample.line)))?;
+        let time = sample
+            .value
+            .filter(|time| time.is_finite())
+            .ok_or_else(|| wrong("has no recent observations"))?;
+        if points.insert(share(quantile, 1.0), (time * scale as f64).round() as u64).is_some() {
+            return Err(wrong(
+                "is a summary with several series, whose quantiles cannot be added up",
+            )
+            .help("select one with `labels`"));
+        }
+    }
+    Ok(percentiles(&Vec::from_iter(points)))
+}
+
+/// The percentiles, and a notice about them.
+fn of_histogram(
+    Histogram { mut buckets, sum_ns }: Histogram,
+    file: &str,
+    selector: &Selector,
+    wrong: impl Fn(&str) -> ParseError,
+) -> Result<(Value, String), ParseError> {
+    let metric = &selector.metric;
     let total = buckets.remove(&INFINITE).ok_or_else(|| wrong("has no bucket `+Inf`"))?;
     let (&highest_ns, &bounded) = buckets.last_key_value().ok_or_else(|| wrong("has no bounds"))?;
     if !buckets.values().chain([&total]).is_sorted() {
@@ -127,7 +232,7 @@ pub(super) fn read(
         })?;
         notice += &format!(", with a mean of {mean}");
     }
-    Ok(Found { value: percentiles(&shape.points()).into(), notice })
+    Ok((percentiles(&shape.points()).into(), notice))
 }
 
 /// In millionths.
@@ -149,28 +254,17 @@ fn percentiles(points: &[(u32, u64)]) -> Table {
 }
 
 fn histogram(
-    text: &str,
+    buckets: &[&Sample],
+    sums: &[&Sample],
     selector: &Selector,
+    scale: u64,
     wrong: impl Fn(&str) -> ParseError,
 ) -> Result<Histogram, ParseError> {
-    let lines = Vec::from_iter((1..).zip(text.lines()).filter_map(|(number, line)| {
-        let (name, rest) = line.trim().split_once('{').filter(|_| !line.starts_with('#'))?;
-        Some((number, name.trim_end().strip_suffix(BUCKET)?, rest))
-    }));
-    let names = Vec::from_iter(BTreeSet::from_iter(lines.iter().map(|(_, name, _)| *name)));
-    if !names.contains(&selector.metric.as_str()) {
-        return Err(wrong("is not a histogram").help(match nearest(&selector.metric, &names) {
-            Some(near) => format!("did you mean `{near}`?"),
-            None => format!("expected lines such as `{}_bucket{{le=\"0.1\"}} 42`", selector.metric),
-        }));
-    }
-    let scale = selector.scale().ok_or_else(|| {
-        wrong("has no unit in its name").help("add the unit of its bounds, such as `unit = \"s\"`")
-    })?;
     let mut series = BTreeMap::<Labels, Buckets>::new();
-    for (number, _, rest) in lines.iter().filter(|(_, name, _)| *name == selector.metric) {
+    for sample in buckets {
+        let number = sample.line;
         let (labels, bound_ns, count) =
-            bucket(rest, scale).ok_or_else(|| wrong(&format!("is invalid in line {number}")))?;
+            bucket(sample, scale).ok_or_else(|| wrong(&format!("is invalid in line {number}")))?;
         if selector.selects(&labels)
             && series.entry(labels).or_default().insert(bound_ns, count).is_some()
         {
@@ -178,7 +272,9 @@ fn histogram(
                 .help("save one scrape in each file"));
         }
     }
-    let sums = sums(text, &selector.metric);
+    let sums = BTreeMap::from_iter(
+        sums.iter().filter_map(|sample| Some((&sample.labels, count_of(sample)?))),
+    );
     let sum_of_all: Option<f64> = series.keys().map(|labels| sums.get(labels)).sum();
     let mut all = series.into_values();
     let mut sum = all.next().ok_or_else(|| wrong("has no series with these labels"))?;
@@ -193,58 +289,15 @@ fn histogram(
     Ok(Histogram { buckets: sum, sum_ns: sum_of_all.map(|sum| sum * scale as f64) })
 }
 
-/// The `_sum` of each series.
-fn sums(text: &str, metric: &str) -> BTreeMap<Labels, f64> {
-    let sum = |line: &str| {
-        let rest = line.trim().strip_prefix(metric)?.strip_prefix(SUM)?;
-        match rest.trim_start().strip_prefix('{') {
-            Some(labelled) => sample(labelled),
-            None => Some((Labels::new(), number(rest.strip_prefix([' ', '\t'])?)?)),
-        }
-    };
-    text.lines().filter_map(sum).collect()
-}
-
-/// Reads a bucket's line after its `{`: the other labels, the bound in nanoseconds, and the count.
-fn bucket(rest: &str, scale: u64) -> Option<(Labels, u64, f64)> {
-    let (mut labels, count) = sample(rest)?;
+/// A bucket's other labels, its bound in nanoseconds, and its count.
+fn bucket(sample: &Sample, scale: u64) -> Option<(Labels, u64, f64)> {
+    let mut labels = sample.labels.clone();
     let bound = labels.remove(BOUND)?.parse::<f64>().ok()?;
     // The cast turns infinity into `INFINITE`.
     let bound_ns = (bound * scale as f64).round() as u64;
-    (bound >= 0.0).then_some((labels, bound_ns, count))
+    (bound >= 0.0).then_some((labels, bound_ns, count_of(sample)?))
 }
 
-/// Reads a line after its `{`: the labels and the value.
-fn sample(mut rest: &str) -> Option<(Labels, f64)> {
-    let mut labels = Labels::new();
-    let values = loop {
-        rest = rest.trim_start_matches([',', ' ', '\t']);
-        if let Some(values) = rest.strip_prefix('}') {
-            break values;
-        }
-        let (name, quoted) = rest.split_once('=')?;
-        let (text, after) = unquote(quoted.trim_start().strip_prefix('"')?)?;
-        labels.insert(name.trim().into(), text);
-        rest = after;
-    };
-    Some((labels, number(values)?))
-}
-
-/// The value at the end of a line, which a timestamp can follow.
-fn number(values: &str) -> Option<f64> {
-    let value = values.split_whitespace().next()?.parse::<f64>().ok()?;
-    (value.is_finite() && value >= 0.0).then_some(value)
-}
-
-/// The text up to the closing quotation mark, and what follows it.
-fn unquote(quoted: &str) -> Option<(String, &str)> {
-    let mut text = String::new();
-    let mut letters = quoted.chars();
-    loop {
-        text.push(match letters.next()? {
-            '"' => return Some((text, letters.as_str())),
-            '\\' => letters.next().map(|letter| if letter == 'n' { '\n' } else { letter })?,
-            letter => letter,
-        });
-    }
+fn count_of(sample: &Sample) -> Option<f64> {
+    sample.value.filter(|value| value.is_finite() && *value >= 0.0)
 }

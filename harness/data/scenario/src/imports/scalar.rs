@@ -1,12 +1,12 @@
 //! Converts the text of a configuration value into the value that a scenario would have.
 
+use jiff::SpanRelativeTo;
 use toml::Value;
-use wrack_history::duration::{self, MINUTE, SECOND};
+use wrack_history::duration;
 use wrack_redaction::secrets_of_variable;
 
 use crate::decimal;
 
-pub(super) const DURATION_UNITS: &[&str] = &["ns", "us", "ms", "s", "m", "h"];
 pub(super) const UNITS: &[&str] = &["ns", "us", "ms", "s", "m", "h", "%", "/s", "/m", "/h"];
 
 /// No choice of a scenario is longer.
@@ -16,57 +16,59 @@ const WORD_BYTES_MAX: usize = 24;
 ///
 /// Errors: what was expected.
 pub(super) fn convert(key: &str, text: &str, unit: Option<&str>) -> Result<Value, &'static str> {
-    let text = text.trim();
-    let number = text.parse::<f64>().ok().filter(|number| number.is_finite());
+    let text = default_of_placeholder(text.trim());
+    let name = key.rsplit('.').next().unwrap_or(key);
+    if unit.is_none() && quantity(text).is_none() && !secrets_of_variable(name, text).is_empty() {
+        return Err("a value that Wrack may store");
+    }
+    let plain = plain_number(text);
+    let number = plain.parse::<f64>().ok().filter(|number| number.is_finite());
     if let Some(unit) = unit {
         let text = number.map_or_else(|| text.to_owned(), |number| format!("{number}{unit}"));
         return quantity(&text).ok_or("a duration, a share or a rate, or a number for one");
     }
-    if let Ok(whole) = text.parse::<i64>() {
+    if let Ok(whole) = plain.parse::<i64>() {
         return Ok(whole.into());
     }
     if let Ok(flag) = text.to_lowercase().parse::<bool>() {
         return Ok(flag.into());
     }
-    let value = number.map(Value::from).or_else(|| quantity(text)).or_else(|| word(key, text));
+    let value = number.map(Value::from).or_else(|| quantity(text)).or_else(|| word(text));
     value.ok_or("a number, a duration, a share, a rate, `true`, `false` or a lower-case word")
+}
+
+/// The default in Spring's `${NAME:5s}` or in a shell's `${NAME:-5s}`. Any other text stays as it is.
+fn default_of_placeholder(text: &str) -> &str {
+    let inside = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
+    let default = inside.and_then(|inside| inside.split_once([':', '-']));
+    default
+        .map_or(text, |(_, default)| default_of_placeholder(default.trim_start_matches(['-', '='])))
+}
+
+/// Text that starts with a number, without the underscores of `30_000`, and with the zero that `.5` lacks.
+pub(super) fn plain_number(text: &str) -> String {
+    let zero = if text.starts_with('.') { "0" } else { "" };
+    format!("{zero}{}", text.replace('_', ""))
 }
 
 fn quantity(text: &str) -> Option<Value> {
     if decimal::share(text).is_ok() || decimal::rate(text).is_ok() {
         return Some(text.into());
     }
-    let ns =
-        duration::parse(text).ok().or_else(|| go_duration(text)).or_else(|| iso_duration(text));
-    ns.map(|ns| duration::format(ns).into())
+    duration_ns(text).map(|ns| duration::format(ns).into())
 }
 
-fn word(key: &str, text: &str) -> Option<Value> {
+fn word(text: &str) -> Option<Value> {
     let is_word = (1..=WORD_BYTES_MAX).contains(&text.len())
         && text.chars().all(|letter| letter.is_ascii_lowercase() || "-_".contains(letter));
-    let name = key.rsplit('.').next().unwrap_or(key);
-    (is_word && secrets_of_variable(name, text).is_empty()).then(|| text.into())
+    is_word.then(|| text.into())
 }
 
-/// `1m30s`, in nanoseconds.
-fn go_duration(text: &str) -> Option<u64> {
-    duration::parse_terms(&text.replace(['µ', 'μ'], "u"), |unit| duration::unit_ns(unit.trim()))
-}
-
-/// `PT1M30S` or `P1D`, in nanoseconds. Months and years have no fixed length.
-fn iso_duration(text: &str) -> Option<u64> {
-    let text = text.to_uppercase();
-    let rest = text.strip_prefix('P').filter(|rest| !rest.is_empty())?;
-    let (date, time) = rest.split_once('T').unwrap_or((rest, "0S"));
-    let date = if date.is_empty() { "0D" } else { date };
-    let date_ns = duration::parse_terms(date, |unit| (unit == "D").then_some(24 * 60 * MINUTE))?;
-    let time_ns = duration::parse_terms(time, |unit| match unit {
-        "H" => Some(60 * MINUTE),
-        "M" => Some(MINUTE),
-        "S" => Some(SECOND),
-        _ => None,
-    })?;
-    date_ns.checked_add(time_ns)
+/// A duration as Go, ISO 8601, .NET or Spring write it: `1m30s`, `PT90S`, `00:01:30` or `90S`. Months and years have no fixed length.
+pub(super) fn duration_ns(text: &str) -> Option<u64> {
+    let span: jiff::Span =
+        plain_number(text).to_lowercase().replace(['µ', 'μ'], "u").parse().ok()?;
+    span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?.as_nanos().try_into().ok()
 }
 
 #[cfg(test)]
@@ -79,12 +81,26 @@ mod tests {
 
     #[test]
     fn durations_of_go_and_iso_8601_are_converted() {
-        for text in ["90s", "1m30s", "1.5m", "PT1M30S", "pt90s", "P0DT1.5M"] {
+        for text in [
+            "90s",
+            "1m30s",
+            "1.5m",
+            "PT1M30S",
+            "pt90s",
+            "P0DT1.5M",
+            "90S",
+            "00:01:30",
+            "90_000ms",
+            "90 seconds",
+            "${X:90s}",
+            "${X:-${Y:90s}}",
+        ] {
             assert_eq!(converted(text, None).unwrap(), "\"90s\"", "{text}");
         }
         assert_eq!(converted("250µs", None).unwrap(), "\"250us\"");
+        assert_eq!(converted(".5s", None).unwrap(), "\"500ms\"");
         assert_eq!(converted("P1D", None).unwrap(), "\"86400s\"");
-        for text in ["P1M", "PT", "P", "1m30", ""] {
+        for text in ["P1M", "PT", "P", "1m30", "", "${X}", "${X:?}"] {
             assert_eq!(converted(text, None), None, "{text}");
         }
     }
@@ -103,5 +119,6 @@ mod tests {
         assert_eq!(converted("least-requests", None).unwrap(), "\"least-requests\"");
         assert_eq!(converted("hunter2", None), None);
         assert!(convert("db.password", "correcthorse", None).is_err());
+        assert!(convert("DB_PASSWORD", "48213977", None).is_err());
     }
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use toml::de::{DeTable, DeValue};
 use toml::{Table, Value};
 
+use super::kubernetes::KUBERNETES;
 use super::{ARCHITECTURE, NOT_IMPORTED, imported, reference, table, without_imports};
 use crate::fields::Item;
 use crate::findings::Findings;
@@ -137,14 +138,24 @@ impl OriginalArchitecture {
 fn move_references(value: &mut Value, new_path: &dyn Fn(&str) -> Option<PathBuf>) {
     match value {
         Value::Table(table) => {
-            if let Some(Value::String(file)) = table.get_mut(reference::FILE)
-                && let Some(path) = new_path(file)
-            {
-                *file = path.display().to_string();
+            for (key, inner) in table.iter_mut() {
+                if [reference::FILE, KUBERNETES.name].contains(&key.as_str()) {
+                    move_paths(inner, new_path);
+                }
+                move_references(inner, new_path);
             }
-            table.iter_mut().for_each(|(_, inner)| move_references(inner, new_path));
         }
         Value::Array(list) => list.iter_mut().for_each(|inner| move_references(inner, new_path)),
+        _ => {}
+    }
+}
+
+fn move_paths(value: &mut Value, new_path: &dyn Fn(&str) -> Option<PathBuf>) {
+    match value {
+        Value::String(file) => {
+            new_path(file).into_iter().for_each(|path| *file = path.display().to_string())
+        }
+        Value::Array(files) => files.iter_mut().for_each(|file| move_paths(file, new_path)),
         _ => {}
     }
 }

@@ -14,14 +14,14 @@ use crate::{delay, target};
 
 const STARTS: &[&str] = &["at", "on", "when"];
 const LIMITS: &[&str] = &["at_least", "at_most"];
-const VERBS: &[&str] = &["call", "read", "write", "invalidate", "publish", "parallel"];
+const VERBS: &[&str] = &["call", "read", "write", "invalidate", "publish", "parallel", "one_of"];
 
 /// Keys that exclude each other, after the names of their tables.
 const RIVALS: &[(&[&str], &[&str])] = &[
     (&["target", "by"], target::FORMS),
     (&["distribution"], &["zipf", "hot"]),
     (&["health"], &["every", "pause"]),
-    (&["calls", "fallback", "parallel"], VERBS),
+    (&["calls", "fallback", "parallel", "one_of"], VERBS),
     (&["fault", "action"], STARTS),
     (&["slo"], LIMITS),
     (&["slo"], &["during", "after"]),

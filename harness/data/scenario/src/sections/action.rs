@@ -280,6 +280,10 @@ fn check_support(
             "`scale` applies only to the services of an architecture".into(),
             "to give the nodes of a design more workers, use `add-capacity`",
         ),
+        ActionKind::Purge if !scope.has_architecture => refuse(
+            "`purge` applies only to the queues of an architecture".into(),
+            "describe the system with `[service.NAME]` and `[queue.NAME]`",
+        ),
         ActionKind::RollingRestart if !scope.has_architecture => refuse(
             "`rolling-restart` applies only to the services of an architecture".into(),
             "use `restart`, or the fault `graceful-stop`",
@@ -306,10 +310,11 @@ fn check_support(
             ))
         }
         ActionKind::RollBack
-            if !context
-                .faults
-                .iter()
-                .any(|fault| fault.scheduled.fault.kind == FaultKind::Deploy) =>
+            if !scope.has_architecture
+                && !context
+                    .faults
+                    .iter()
+                    .any(|fault| fault.scheduled.fault.kind == FaultKind::Deploy) =>
         {
             refuse(
                 "there is nothing to roll back, because the scenario has no `deploy` fault".into(),

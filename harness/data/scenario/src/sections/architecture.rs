@@ -8,6 +8,8 @@
 //! 4. `public` finds the endpoints that users call, and checks their promises.
 //! 5. `tracking` decides what a run has to record for all that.
 //!
+//! `ingress` and `versions` then change the sections, and have them read again.
+//!
 //! Parts and endpoints are sorted by name, so that their order in the file has no effect on a run.
 
 mod atomicity;
@@ -15,7 +17,9 @@ mod backends;
 mod cost;
 mod data_rules;
 mod info;
+mod ingress;
 mod latency;
+mod lifecycle;
 mod links;
 mod outline;
 mod policy;
@@ -30,7 +34,9 @@ mod tables;
 #[cfg(test)]
 mod tests;
 mod tracking;
+mod versions;
 mod wiring;
+pub(crate) mod zones;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,6 +46,8 @@ pub(crate) use latency::{has_percentiles, mean_ns};
 use outline::Outline;
 pub(crate) use outline::call_between;
 pub(crate) use store::is_key_of_every_store;
+use toml::Spanned;
+use toml::de::DeTable;
 use tracking::Tracking;
 use wrack_architecture::{Architecture, DataId, NAME, Part, PartId};
 use wrack_history::call_graph::PartType;
@@ -49,6 +57,7 @@ use wrack_history::{NodeIndex, SmolStr};
 
 use crate::diagnostic::Span;
 use crate::fields::Fields;
+use crate::findings::Findings;
 use crate::form::Form;
 use crate::key::{Key, Table};
 use crate::overrides::owned;
@@ -129,7 +138,10 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Design {
     for section in [design::SECTION, system::SECTION] {
         root.refuse(section.name, "cannot be combined with the parts of an architecture");
     }
-    if let Some(architecture) = architecture(root, scope) {
+    let zones = root.whole(zones::ZONES).map(|count| count as usize);
+    if let Some(architecture) =
+        architecture(root, zones, scope).and_then(|it| complete(it, root, scope))
+    {
         scope.design = Some(architecture.info);
         scope.nodes = Some(architecture.nodes.clone());
         scope.architecture = Some(Arc::new(architecture));
@@ -137,12 +149,50 @@ pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Design {
     Design { name: NAME.into(), ..Design::default() }
 }
 
+/// Adds the ingress and the versions.
+fn complete(
+    mut architecture: Architecture,
+    root: &mut Fields,
+    scope: &Scope,
+) -> Option<Architecture> {
+    let before = root.findings.count();
+    let mut sections = DeTable::new();
+    for (section, _) in SECTIONS {
+        let item = root.get(section.name);
+        sections.extend(
+            item.map(|item| (Spanned::new(item.span(), section.name.into()), item.clone())),
+        );
+    }
+    if ingress::add(&mut sections, &architecture) {
+        architecture = read_again(sections.clone(), architecture.zones, root.findings, scope)?;
+    }
+    architecture.versions = versions::read(&sections, &architecture, root.findings, scope);
+    architecture.source = source(root);
+    (root.findings.count() == before).then_some(architecture)
+}
+
+/// Reads changed sections. Their mistakes are reported, but their defaults are not listed a second time.
+fn read_again(
+    sections: DeTable<'_>,
+    zones: Option<usize>,
+    findings: &Findings,
+    scope: &Scope,
+) -> Option<Architecture> {
+    let own = Findings::default();
+    own.is_stored.set(findings.is_stored.get());
+    let architecture =
+        architecture(&mut Fields::root(&own, &Spanned::new(0..0, sections)), zones, scope);
+    findings.report_all(own.into_parts().0);
+    architecture
+}
+
 /// `None` after a mistake.
-fn architecture(root: &mut Fields, scope: &Scope) -> Option<Architecture> {
+fn architecture(root: &mut Fields, zones: Option<usize>, scope: &Scope) -> Option<Architecture> {
     let findings = root.findings;
     let before = findings.count();
     let is_sound = || findings.count() == before;
-    let outline = Outline::read(root)?;
+    let outline = Outline::read(root, zones.is_some())?;
+    zones::check(&outline, zones, root);
     if let Some(engine) = scope.catalogue.engine.filter(|engine| engine.name != "sim") {
         let title = format!("an architecture does not run on {}", engine.name);
         findings.report(
@@ -150,6 +200,16 @@ fn architecture(root: &mut Fields, scope: &Scope) -> Option<Architecture> {
         );
     }
     let mut notes = service::Notes::default();
+    for (id, declared) in outline.parts() {
+        if let Some(item) = declared.item.get_ref().get(service::CALLERS.name) {
+            let mut fields =
+                Fields::of(item, format!("{}.{}", declared.path, service::CALLERS.name), findings);
+            let policy = policy::PolicyKeys::read(&mut fields, scope);
+            findings.report_all(policy.contradictions());
+            notes.meshes.insert(id, policy);
+            fields.finish();
+        }
+    }
     let mut drafts = Vec::new();
     let mut relays = Vec::new();
     for (id, declared) in outline.parts() {
@@ -170,14 +230,13 @@ fn architecture(root: &mut Fields, scope: &Scope) -> Option<Architecture> {
     }
     let entries = root.accept(public::entries(&parts, &outline, &notes))?;
     for (id, declared) in outline.parts() {
-        root.accept(service::check_scaling(&parts[id.0], declared, entries.contains(&id)));
+        root.accept(service::check_scaling(&parts[id.0], declared));
     }
     let endpoints = public::endpoints(&parts, &entries, &notes, findings);
     let lease_promises = public::lease_promises(&parts, &notes, findings);
     let Tracking { has_versions, tracks_holders } =
         tracking::prepare(&mut parts, !lease_promises.is_empty());
     let info = info::describe(&parts, &endpoints, &lease_promises);
-    let source = source(root);
     let guesses = notes.guesses;
     is_sound().then_some(Architecture {
         parts,
@@ -189,7 +248,9 @@ fn architecture(root: &mut Fields, scope: &Scope) -> Option<Architecture> {
         tracks_holders,
         guesses,
         info,
-        source,
+        zones,
+        versions: Vec::new(),
+        source: String::new(),
     })
 }
 

@@ -13,6 +13,7 @@ use crate::form::{self, Form};
 use crate::key::{Key, Table};
 use crate::parse_error::ParseError;
 use crate::scope::{Scope, client_number};
+use crate::sections::architecture::zones;
 use crate::suggestion::quoted;
 use crate::{target, value};
 
@@ -50,6 +51,25 @@ pub(crate) fn outline(root: &mut Fields) -> Regions {
 /// `clients`.
 pub(crate) fn read(root: &mut Fields, scope: &mut Scope) -> Vec<SmolStr> {
     scope.regions = Regions::default();
+    if !scope.has_architecture {
+        root.refuse(
+            zones::ZONES.name,
+            "applies only to an architecture: place the nodes of a design with `[regions.NAME]`",
+        );
+    }
+    if let Some((architecture, count)) =
+        scope.architecture.as_ref().and_then(|it| Some((it, it.zones?)))
+    {
+        root.refuse(SECTION.name, "cannot be combined with `zones`");
+        scope.regions = zones::regions(architecture, count);
+        return Vec::new();
+    }
+    // The zones of an architecture with a mistake are unknown.
+    if root.get(zones::ZONES.name).is_some() {
+        root.get(SECTION.name);
+        scope.are_regions_incomplete = true;
+        return Vec::new();
+    }
     let mistakes_before = root.findings.count();
     let mut section = root.section(SECTION.name);
     let mut placed = Placed::new();

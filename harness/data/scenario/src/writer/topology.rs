@@ -12,7 +12,9 @@ use crate::{Route, Scenario};
 
 pub(super) fn sections(scenario: &Scenario) -> Vec<String> {
     let mut sections = Vec::new();
-    sections.extend(scenario.regions.iter().map(|one| region(one, scenario)));
+    if scenario.zones().is_none() {
+        sections.extend(scenario.regions.iter().map(|one| region(one, scenario)));
+    }
     sections.extend(scenario.routes.iter().map(|one| route(one, &scenario.regions)));
     sections.extend(scenario.capacities.iter().map(|(nodes, one)| capacity(nodes, one)));
     sections

@@ -41,6 +41,7 @@ fn site(request: &RunRequest<'_>) -> Site {
     let region_of = |node| scenario.regions.iter().position(|region| region.nodes.contains(node));
     let regions = scenario.nodes.iter().map(|node| region_of(node).unwrap_or(usize::MAX));
     Site {
+        seed: request.seed,
         regions: if scenario.regions.is_empty() { Vec::new() } else { regions.collect() },
         load_ends_ns: phases(scenario).quiet_end_ns,
         keys: keys::all(request),

@@ -1,8 +1,9 @@
-//! Actions on nodes: restart, stop, fail over, repair and add capacity.
+//! Actions on nodes: restart, stop, fail over, repair, purge and add capacity.
 
 use wrack_history::action::{ActionEffect, ActionKind, PROMOTE, Part, is_in_charge};
 use wrack_history::fault_detail::NodeEffect;
 use wrack_history::{Setting, Settings, Target};
+use wrack_sim::platform::PURGE;
 use wrack_sim::world::TailChance;
 use wrack_sim::{Control, NodeId};
 
@@ -51,7 +52,7 @@ impl FaultBehaviour for Kill {
 /// Makes a host refuse connections while its process is down. A dead host cannot do that.
 pub(crate) fn close_port(node: NodeId, context: &mut FaultContext<'_>) {
     if context.world.is_up(node) {
-        context.world.refuse_connections(context.handle, node);
+        context.refuse_connections(node);
     }
 }
 
@@ -91,11 +92,24 @@ fn add_workers(node: NodeId, workers: u32, context: &mut FaultContext<'_>) -> bo
         return false;
     }
     // The control only wakes the node, so that the new workers start at once.
-    let name = ActionKind::AddCapacity.name();
-    let control = Control { name, settings: Settings::default(), is_over: false };
-    context.world.control(context.handle, node, control);
-    context.world.end_control(context.handle, node);
+    pulse(ActionKind::AddCapacity.name(), Settings::default(), node, context);
     true
+}
+
+/// Sends a control that is over at once.
+fn pulse(name: &'static str, settings: Settings, node: NodeId, context: &mut FaultContext<'_>) {
+    context.world.control(context.handle, node, Control { name, settings, is_over: false });
+    context.world.end_control(context.handle, node);
+}
+
+pub(super) fn purge(settings: &Settings) -> Box<dyn FaultBehaviour> {
+    let act = |settings: &Settings, context: &mut FaultContext<'_>| {
+        let nodes =
+            context.resolve_servers(&settings.target("target").expect("`target` is required"))?;
+        nodes.iter().for_each(|node| pulse(PURGE, Settings::default(), *node, context));
+        Ok((ActionEffect::Purge, nodes))
+    };
+    Box::new(Once { settings: settings.clone(), act })
 }
 
 pub(super) fn fail_over(settings: &Settings) -> Box<dyn FaultBehaviour> {
@@ -112,9 +126,7 @@ pub(super) fn fail_over(settings: &Settings) -> Box<dyn FaultBehaviour> {
         };
         let settings = Settings::default().with("node", Setting::Integer(successor.0.into()));
         for server in context.servers() {
-            let control = Control { name: PROMOTE, settings: settings.clone(), is_over: false };
-            context.world.control(context.handle, server, control);
-            context.world.end_control(context.handle, server);
+            pulse(PROMOTE, settings.clone(), server, context);
         }
         Ok((ActionEffect::FailOver, vec![successor]))
     };

@@ -6,24 +6,36 @@ use wrack_history::fault_detail::NodeEffect;
 use wrack_sim::network::FaultHandle;
 
 use super::rolling::RollingRestart;
+use super::rollout;
 use crate::FaultBehaviour;
 use crate::context::{FaultContext, Injected, NoTarget};
 use crate::deploy::Deployed;
 
 pub(super) fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
-    Box::new(RollBack { restart: RollingRestart::new(settings), deploy: None })
+    Box::new(RollBack {
+        settings: settings.clone(),
+        restart: RollingRestart::new(settings),
+        deploy: None,
+    })
 }
 
 struct RollBack {
+    settings: Settings,
     restart: RollingRestart,
     /// The fault whose control selects the new version.
     deploy: Option<FaultHandle>,
 }
 
 impl FaultBehaviour for RollBack {
-    /// The schedule then finds the deploy, and calls [`Self::roll_back`].
+    /// Outside of an architecture, the schedule then finds the deploy, and calls [`Self::roll_back`].
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
-        Ok(context.injected(NodeEffect::Action(ActionEffect::RollBack), &[]))
+        let terms = rollout::terms(&self.settings, context);
+        let nodes = context.platform.map(|platform| platform.roll_back(terms, context.world));
+        Ok(context.injected(NodeEffect::Action(ActionEffect::RollBack), &nodes.unwrap_or_default()))
+    }
+
+    fn wind_down(&mut self, context: &mut FaultContext<'_>) -> Option<u64> {
+        rollout::next_look_ns(context)
     }
 
     fn roll_back(&mut self, deployed: Deployed, context: &mut FaultContext<'_>) {
@@ -48,5 +60,6 @@ impl FaultBehaviour for RollBack {
     fn heal(&mut self, context: &mut FaultContext<'_>) {
         self.turn(context);
         self.restart.start_node(context);
+        rollout::halt(context);
     }
 }

@@ -33,13 +33,8 @@ impl FaultBehaviour for Scale {
     fn inject(&mut self, context: &mut FaultContext<'_>) -> Result<Injected, NoTarget> {
         let by = self.0.integer("by").expect("`by` is required");
         let nodes = replicas(&self.0, context.world, context.platform);
-        let now_ns = context.world.now_ns();
-        for (node, platform) in nodes.iter().filter_map(|node| Some((*node, context.platform?))) {
-            if by > 0 {
-                platform.add_replica(node, now_ns);
-            } else {
-                platform.remove_replica(node, now_ns);
-            }
+        if let Some((platform, node)) = context.platform.zip(nodes.first()) {
+            platform.scale(*node, by, context.world);
         }
         Ok(context.injected(NodeEffect::Action(ActionEffect::Scale { by }), &nodes))
     }

@@ -314,7 +314,9 @@ impl Occurrence {
             | ActionEffect::RollingRestart
             | ActionEffect::Scale { .. } => self.nodes.len(),
             ActionEffect::Set { changes } => changes.len(),
-            ActionEffect::ShedLoad { .. } | ActionEffect::ShiftLoad => return None,
+            ActionEffect::Purge | ActionEffect::ShedLoad { .. } | ActionEffect::ShiftLoad => {
+                return None;
+            }
         };
         Some(count as u64)
     }
@@ -351,6 +353,7 @@ impl Occurrence {
             stopped: &mut self.stopped,
             source: self.source,
             resolved: Vec::new(),
+            faults_end_ns: terms.heal_ns,
             stays_down: if at_the_end { &terms.stays_down } else { &[] },
             homes: &terms.homes,
             reconfigurations: &terms.reconfigurations,

@@ -135,7 +135,8 @@ impl<'a> KindSampler<'a> {
             // The partitions of a swarm stop all messages.
             let is_whole =
                 self.info.name == partition::INFO.name && info.name == MESSAGES_OF_FAULT.name;
-            if is_whole || [ALONG, KILLS, PORT.name, TO_TIMER].contains(&info.name) {
+            let is_named = matches!(info.kind, ParameterKind::Function | ParameterKind::Name);
+            if is_whole || is_named || [ALONG, KILLS, PORT.name, TO_TIMER].contains(&info.name) {
                 continue;
             }
             // A search deploys in order to mix versions. Its crashes already keep nodes down.
@@ -169,6 +170,7 @@ impl<'a> KindSampler<'a> {
         let wanted = required || limited || stream.chance(probability::OPTIONAL_PARAMETER);
         let setting = match info.kind {
             ParameterKind::Target => Setting::Target(self.target(stream)),
+            ParameterKind::Function | ParameterKind::Name => return None,
             ParameterKind::Failpoint => {
                 Setting::Choice(SmolStr::new_static(failpoint(self.conditions, stream)))
             }

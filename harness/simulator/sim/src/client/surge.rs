@@ -17,6 +17,8 @@ pub const SURGE: &str = "load-surge";
 
 /// The attempt number that keys draws for the hot key. No real attempt has it.
 const HOT: u64 = 0xFFFF;
+/// The same for the draws that leave operations out.
+const THINNED: u64 = 0xFFFD;
 
 /// How a client takes part in load surges.
 #[derive(Clone, Debug)]
@@ -36,6 +38,8 @@ pub(super) struct Surge {
     rate: u64,
     planned_rate: u64,
     hot_per_million: u32,
+    /// The only function whose rate is multiplied.
+    function: Option<SmolStr>,
     is_on: bool,
     /// When this multiplier began to apply, and the load time at that moment.
     since_ns: u64,
@@ -49,6 +53,7 @@ impl Default for Surge {
             rate: 1,
             planned_rate: 1,
             hot_per_million: 0,
+            function: None,
             is_on: false,
             since_ns: 0,
             load_ns: 0,
@@ -64,6 +69,7 @@ impl Surge {
             return Self {
                 multiplier: 1,
                 hot_per_million: 0,
+                function: None,
                 is_on: false,
                 since_ns,
                 load_ns,
@@ -72,7 +78,8 @@ impl Surge {
         }
         let multiplier = control.settings.integer("multiplier").unwrap_or(1).max(1) as u64;
         let hot_per_million = control.settings.per_million("hot").unwrap_or(0);
-        Self { multiplier, hot_per_million, is_on: true, since_ns, load_ns, ..*self }
+        let function = control.settings.choice("endpoint");
+        Self { multiplier, hot_per_million, function, is_on: true, since_ns, load_ns, ..*self }
     }
 
     /// The state after an operator has changed the request rate. Both rates have the same unit.
@@ -83,7 +90,7 @@ impl Surge {
             planned_rate: planned_rate.max(1),
             since_ns: now_ns,
             load_ns,
-            ..*self
+            ..self.clone()
         }
     }
 
@@ -113,6 +120,14 @@ impl Surge {
     /// The pause of a client between operations that is `thinks_ns` without a surge.
     pub(crate) fn think_time_ns(&self, thinks_ns: u64) -> u64 {
         self.duration_ns(thinks_ns)
+    }
+
+    /// Whether this operation is left out, so that its function keeps its usual rate while another one surges.
+    pub(crate) fn skips(&self, seed: u64, client: u64, number: u32, function: &str) -> bool {
+        self.function.as_ref().is_some_and(|surging| surging != function) && {
+            let operation = u64::from(number) << 16 | THINNED;
+            Stream::new(seed, Purpose::Operation, client, operation).below(self.multiplier) > 0
+        }
     }
 
     /// Whether this operation moves to the hot key.

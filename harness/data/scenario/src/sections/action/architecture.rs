@@ -1,6 +1,6 @@
 //! Which actions an architecture supports.
 
-use wrack_architecture::{Architecture, Part, PartId};
+use wrack_architecture::{Architecture, Part, PartId, PartKind};
 use wrack_history::action::{ActionKind, PROMOTE};
 use wrack_history::{Settings, SmolStr, Target};
 
@@ -8,6 +8,7 @@ use super::KIND;
 use crate::fields::Fields;
 use crate::parse_error::ParseError;
 use crate::scope::names;
+use crate::suggestion::position;
 use crate::target::{includes, is_fixed};
 
 /// Refuses an action that could never have an effect on this architecture.
@@ -19,6 +20,13 @@ pub(super) fn check(
 ) -> Result<(), ParseError> {
     match kind {
         ActionKind::FailOver => check_failover(settings, fields, architecture),
+        ActionKind::Purge => check_purge(settings, fields, architecture),
+        ActionKind::RollBack if architecture.versions.is_empty() => Err(refusal(
+            fields,
+            KIND.name,
+            "there is nothing to roll back, because no service has a `version`",
+            "declare one as `[service.NAME.version.NEW]`, and deploy it with `rolling-restart`",
+        )),
         ActionKind::RollingRestart => check_rolling_restart(settings, fields, architecture),
         ActionKind::Scale => check_scale(settings, fields, architecture),
         ActionKind::ShiftLoad => check_shift(settings, fields, architecture),
@@ -92,13 +100,40 @@ fn check_rolling_restart(
 ) -> Result<(), ParseError> {
     let nodes = named_nodes(settings);
     let has_all = |part: &Part| nodes.iter().all(|node| architecture.nodes_of(part).contains(node));
-    if !nodes.is_empty()
-        && architecture.parts.iter().any(|part| part.service().is_some() && has_all(part))
-    {
+    let is_target = |part: &Part| !nodes.is_empty() && part.service().is_some() && has_all(part);
+    let Some(id) = architecture.parts.iter().position(is_target).map(PartId) else {
+        let title = "`rolling-restart` needs the replicas of one service or balancer";
+        return Err(refusal(fields, "target", title, "write it as in `target = \"api\"`"));
+    };
+    let Some(version) = settings.choice("version") else { return Ok(()) };
+    let own = architecture.versions.iter().filter(|version| version.id == id);
+    let names = Vec::from_iter(own.map(|version| version.name.as_str()));
+    let part = &architecture.part(id).name;
+    position(&format!("version of `{part}`"), &version, fields.place_of("version"), &names)
+        .map(drop)
+        .map_err(|mistake| {
+            mistake.help(format!("to declare it, add `version.{version} = {{ … }}` to `{part}`"))
+        })
+}
+
+fn check_purge(
+    settings: &Settings,
+    fields: &Fields,
+    architecture: &Architecture,
+) -> Result<(), ParseError> {
+    let nodes = named_nodes(settings);
+    let is_queue = |part: &Part| {
+        matches!(part.kind, PartKind::Queue(_)) && architecture.nodes_of(part) == nodes
+    };
+    if architecture.parts.iter().any(is_queue) {
         return Ok(());
     }
-    let title = "`rolling-restart` needs the replicas of one service or balancer";
-    Err(refusal(fields, "target", title, "write it as in `target = \"api\"`"))
+    Err(refusal(
+        fields,
+        "target",
+        "`purge` needs the name of a queue",
+        "write it as in `target = \"jobs\"`",
+    ))
 }
 
 fn check_scale(
@@ -116,7 +151,7 @@ fn check_scale(
         let help = "use a positive number to add replicas, and a negative one to remove some";
         return Err(refusal(fields, "by", "`by` must not be 0", help));
     }
-    if service.scaling.is_some() {
+    if service.replicas.can_scale() {
         return Ok(());
     }
     let title = format!("`{}` has a fixed number of replicas", part.name);

@@ -109,8 +109,8 @@ fn alert(fields: &mut Fields, context: &Context<'_>) -> Option<Condition> {
 
 fn threshold(fields: &mut Fields, context: &Context<'_>, scope: &Scope) -> Option<Threshold> {
     let metric = match fields.choice(METRIC)?.as_str() {
-        UTILISATION => LiveMetric::Utilisation(group(fields, context, scope)?),
-        QUEUE_LENGTH => LiveMetric::QueueLength(group(fields, context, scope)?),
+        UTILISATION => LiveMetric::Utilisation(group(fields, context, scope, false)?),
+        QUEUE_LENGTH => LiveMetric::QueueLength(group(fields, context, scope, true)?),
         LiveMetric::AVAILABILITY => LiveMetric::Availability { function: function(fields, scope) },
         LiveMetric::ERROR_RATE => LiveMetric::ErrorRate { function: function(fields, scope) },
         _ => LiveMetric::Latency {
@@ -160,8 +160,13 @@ fn function(fields: &mut Fields, scope: &Scope) -> Option<SmolStr> {
     Some(name)
 }
 
-/// The nodes whose workers count. At least one of them must have a limited number.
-fn group(fields: &mut Fields, context: &Context<'_>, scope: &Scope) -> Option<NodeGroup> {
+/// The nodes whose workers count. At least one of them must have a limited number, or be a queue whose backlog counts.
+fn group(
+    fields: &mut Fields,
+    context: &Context<'_>,
+    scope: &Scope,
+    counts_backlog: bool,
+) -> Option<NodeGroup> {
     let (key, item) = fields.one_of(&[SERVICE.name, NODE.name])?;
     let name = fields.keep(key, value::name(item))?;
     if let Some(architecture) = scope.architecture.as_ref().filter(|_| key == SERVICE.name) {
@@ -170,7 +175,13 @@ fn group(fields: &mut Fields, context: &Context<'_>, scope: &Scope) -> Option<No
     }
     let path = fields.path_of(key);
     let nodes = target::named(item, &path, fields.findings, &region::nodes_only(scope))?;
-    if scope.nodes.is_some() && !nodes.iter().any(|node| context.has_workers(node, scope)) {
+    let queue = scope.architecture.as_ref().and_then(|it| Some(it.part(it.part_named(&name)?)));
+    let has_backlog = counts_backlog
+        && queue.is_some_and(|part| matches!(part.kind, wrack_architecture::PartKind::Queue(_)));
+    if !has_backlog
+        && scope.nodes.is_some()
+        && !nodes.iter().any(|node| context.has_workers(node, scope))
+    {
         let title = format!("`{name}` has unlimited workers, so it is never busy");
         let mistake = ParseError::new(item.span(), title, "cannot be measured");
         fields.report(mistake.help(super::workers_help(scope)));

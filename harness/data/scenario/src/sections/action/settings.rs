@@ -46,7 +46,7 @@ const NEW_VARIANT: Key =
 pub(crate) const TABLE: Table = Table::of(&[CLIENT, DESIGN, WORKLOAD, NEW_VARIANT]);
 
 const IN_ARCHITECTURE_HELP: &str = "in an architecture, `set` changes only `client` settings and `workload.rate`: \
-    resize a part with `scale` or `add-capacity`, and compare its other settings with `[alternatives.NAME]`";
+    resize a part with `scale` or `add-capacity`, and deploy a `version` with other settings with `rolling-restart`";
 
 /// The settings of a file before any action.
 pub(crate) struct Baseline<'a> {

@@ -63,7 +63,7 @@ fn of_trigger(parts: &[Part], service: &Service, trigger: &Trigger) -> Option<Pr
     match trigger {
         Trigger::Row { table, .. } => needs_primary(parts, table.data?.part, "a job that `polls`"),
         Trigger::Event { is_broadcast: true, .. }
-            if service.lease.is_some() || service.scaling.is_some() =>
+            if service.lease.is_some() || service.replicas.can_scale() =>
         {
             let title = "`broadcast` needs replicas that all consume events, all the time";
             Some((title.into(), "remove `lease`, `min_replicas` and `max_replicas`".into()))
@@ -105,7 +105,7 @@ impl Checker<'_> {
             Action::Transaction(_, transaction) => {
                 needs_primary(self.parts, self.callee(&transaction.store), "a transaction")
             }
-            Action::Sequence(_) | Action::Parallel(_) => None,
+            Action::Sequence(_) | Action::Parallel(_) | Action::OneOf(_) => None,
         }
     }
 

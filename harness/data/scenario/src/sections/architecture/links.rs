@@ -142,10 +142,13 @@ impl<'a> Calls<'a> {
             .by_callee
             .get(&callees[0])
             .map_or(general.clone(), |(keys, _)| keys.over(&general));
-        let keys = own.over(&shared);
+        let mut keys = own.over(&shared);
         let mut mistakes = keys.contradictions();
+        if let Some(mesh) = self.notes.meshes.get(&callees[0]) {
+            keys = keys.through(mesh);
+        }
         let policy = keys.call_policy();
-        if keys.span(TIMEOUT.name).is_none() {
+        if policy.timeout_ns().is_none() && keys.span(TIMEOUT.name).is_none() {
             self.with_default_timeout.insert(callees[0], policy::NONE.into());
         }
         let mut guesses = keys.guesses();
@@ -158,7 +161,7 @@ impl<'a> Calls<'a> {
             if !own.needs_own_link() {
                 self.shared.insert(callees.clone(), link);
             }
-            self.links.push(keys.link(callees));
+            self.links.push(keys.link(callees, !self.outline.has_zones));
             mistakes.extend(
                 keys.span(HEALTH.name).and_then(|span| self.check_health(link, span).err()),
             );
@@ -209,8 +212,8 @@ impl<'a> Calls<'a> {
     }
 
     fn check_health(&mut self, link: usize, span: Span) -> Result<(), ParseError> {
-        let Link { to, health: Some(health), .. } = &self.links[link] else { return Ok(()) };
-        for &id in to {
+        let Link { to, health: Some(health), .. } = self.links[link].clone() else { return Ok(()) };
+        for id in to {
             let callee = self.outline.part(id);
             if !matches!(callee.kind, PartType::Service | PartType::Balancer) {
                 let title = format!(
@@ -222,10 +225,21 @@ impl<'a> Calls<'a> {
                     .help("use `breaker` or `eject` instead"));
             }
             if let Some(endpoint) = &health.endpoint {
-                self.endpoint_of(id, endpoint, span.clone())?;
-                self.notes.health_checks.push((id, endpoint.clone(), span.clone()));
+                self.add_health_check(id, endpoint, span.clone())?;
             }
         }
+        Ok(())
+    }
+
+    /// Notes that a deep check or probe calls this endpoint.
+    pub fn add_health_check(
+        &mut self,
+        part: PartId,
+        endpoint: &str,
+        span: Span,
+    ) -> Result<(), ParseError> {
+        let endpoint = self.endpoint_of(part, endpoint, span.clone())?;
+        self.notes.health_checks.push((part, endpoint, span));
         Ok(())
     }
 

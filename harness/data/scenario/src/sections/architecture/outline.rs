@@ -34,27 +34,30 @@ pub(super) struct Declared<'a> {
 }
 
 /// All parts of a file. A [`PartId`] is a position among them.
-pub(super) struct Outline<'a>(Vec<Declared<'a>>);
+pub(super) struct Outline<'a> {
+    parts: Vec<Declared<'a>>,
+    pub has_zones: bool,
+}
 
 impl<'a> Outline<'a> {
     /// `None` after a mistake that would cause many others.
-    pub fn read(root: &mut Fields<'a>) -> Option<Self> {
+    pub fn read(root: &mut Fields<'a>, has_zones: bool) -> Option<Self> {
         let before = root.findings.count();
-        let mut outline = Self(Vec::new());
+        let mut outline = Self { parts: Vec::new(), has_zones };
         for (section, kind) in SECTIONS {
             let mut fields = root.section(section.name);
             let mut entries = fields.entries();
             entries.order_by(|(name, ..)| *name);
             for (name, span, item) in entries {
                 root.accept(outline.check_name(name, &span));
-                if outline.0.len() == PARTS_MAX {
+                if outline.parts.len() == PARTS_MAX {
                     let title = format!("the architecture has more than {PARTS_MAX} parts");
                     let help = "describe equal services as one, and call it with `fan_out`";
                     root.report(ParseError::new(span, title, "too many").help(help));
                     return None;
                 }
                 let path = fields.path_of(name);
-                outline.0.push(Declared {
+                outline.parts.push(Declared {
                     name: name.into(),
                     kind,
                     span,
@@ -69,7 +72,7 @@ impl<'a> Outline<'a> {
                 });
             }
         }
-        if outline.0.is_empty() {
+        if outline.parts.is_empty() {
             let place = SECTIONS.iter().find_map(|(section, _)| root.get(section.name));
             let span = place.map_or(root.span.clone(), Item::span);
             let help = "name each part in its header, as in `[service.api]`";
@@ -77,29 +80,29 @@ impl<'a> Outline<'a> {
                 ParseError::new(span, "the architecture has no parts", "is empty").help(help),
             );
         }
-        for id in (0..outline.0.len()).map(PartId) {
+        for id in (0..outline.parts.len()).map(PartId) {
             let endpoints = root.accept(outline.callable_endpoints(id, &mut Vec::new()))?;
-            outline.0[id.0].endpoints = endpoints.into_iter().collect();
+            outline.parts[id.0].endpoints = endpoints.into_iter().collect();
         }
         (root.findings.count() == before).then_some(outline)
     }
 
     pub fn parts(&self) -> impl Iterator<Item = (PartId, &Declared<'a>)> {
-        (0..).map(PartId).zip(&self.0)
+        (0..).map(PartId).zip(&self.parts)
     }
 
     pub fn part(&self, id: PartId) -> &Declared<'a> {
-        &self.0[id.0]
+        &self.parts[id.0]
     }
 
     /// What to underline if the architecture as a whole is wrong.
     pub fn span(&self) -> Span {
-        self.0[0].span.clone()
+        self.parts[0].span.clone()
     }
 
     /// The part with this name.
     pub fn named(&self, name: &str, span: Span) -> Result<PartId, ParseError> {
-        let names = Vec::from_iter(self.0.iter().map(|part| part.name.as_str()));
+        let names = Vec::from_iter(self.parts.iter().map(|part| part.name.as_str()));
         position("part", name, span, &names).map(PartId)
     }
 
@@ -113,7 +116,7 @@ impl<'a> Outline<'a> {
     ) -> Result<PartId, ParseError> {
         let wanted = Vec::from_iter(kinds.iter().map(|kind| noun(*kind))).join(" or ");
         let Ok(id) = self.named(name, span.clone()) else {
-            let fitting = self.0.iter().filter(|part| kinds.contains(&part.kind));
+            let fitting = self.parts.iter().filter(|part| kinds.contains(&part.kind));
             let names = Vec::from_iter(fitting.map(|part| part.name.as_str()));
             let what = if kinds.len() == 1 { section(kinds[0]) } else { "part" };
             let help =
@@ -219,7 +222,7 @@ impl<'a> Outline<'a> {
             ));
         }
         check_plain_name("a part", name, span)?;
-        let Some(other) = self.0.iter().find(|other| other.name == name) else { return Ok(()) };
+        let Some(other) = self.parts.iter().find(|other| other.name == name) else { return Ok(()) };
         let title = format!("two parts have the name `{name}`");
         Err(ParseError::new(span.clone(), title, "rename one")
             .related(other.span.clone(), "the other one"))

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use wrack_architecture::{Balancing, Breaker, CallPolicy, GuessedKey, HealthCheck, Link, PartId};
+use wrack_architecture::{
+    Balancing, Breaker, CallPolicy, GuessedKey, HealthCheck, Link, PartId, RetryReason,
+};
 use wrack_history::call_graph::PartType;
 use wrack_history::catalogue::{ParameterInfo, ParameterKind, defaults};
 use wrack_history::duration::SECOND;
@@ -27,6 +29,16 @@ pub(super) const TIMEOUT: Key = Key::optional(
     "timeout",
     Form::AnyOf(&[form::DURATION, Form::Choice(&[NONE])]),
     "How long an attempt at a call waits. Default: `none`.",
+);
+const TOTAL_TIMEOUT: Key = Key::optional(
+    "total_timeout",
+    Form::AnyOf(&[form::DURATION, Form::Choice(&[NONE])]),
+    "How long all attempts at a call can take together. Default: `none`.",
+);
+const RETRY_ON: Key = Key::optional(
+    "retry_on",
+    Form::List(&Form::Choice(&RetryReason::NAMES)),
+    "The failures that are retried. Default: all.",
 );
 pub(super) const ATTEMPTS: ParameterInfo =
     ParameterInfo::integer("attempts", (1, 1_000), 1, "The maximum number of attempts at a call.");
@@ -54,6 +66,16 @@ const LIMIT: ParameterInfo = ParameterInfo::optional(
 );
 const WAIT: ParameterInfo =
     ParameterInfo::duration("wait", 0, "How long an attempt waits for a free slot under `limit`.");
+const WAITERS: ParameterInfo = ParameterInfo::optional(
+    "waiters",
+    ParameterKind::Integer { min: 0, max: i32::MAX as i64 },
+    "How many attempts can wait for a slot, without a time limit unless `wait` sets one.",
+);
+const PREFER_LOCAL: ParameterInfo = ParameterInfo::optional(
+    "prefer_local",
+    ParameterKind::Flag,
+    "Whether calls stay in the caller's zone or region while it has a replica. Default: only with `[regions]`.",
+);
 const POLICY: ParameterInfo = ParameterInfo::choice(
     "policy",
     &Balancing::NAMES,
@@ -71,30 +93,57 @@ const KEYS: &[ParameterInfo] = &[
     BUDGET,
     LIMIT,
     WAIT,
+    WAITERS,
     POLICY,
+    PREFER_LOCAL,
 ];
 /// The parameters among them that belong to a [`Link`].
-const OF_LINK: [ParameterInfo; 4] = [BUDGET, LIMIT, WAIT, POLICY];
+const OF_LINK: [ParameterInfo; 6] = [BUDGET, LIMIT, WAIT, WAITERS, POLICY, PREFER_LOCAL];
 
 const FAILURES: ParameterInfo =
     ParameterInfo::integer("failures", COUNT, 5, "The number of failed attempts that opens it.");
 const OF: ParameterInfo = ParameterInfo::optional(
     "of",
     ParameterKind::Integer { min: COUNT.0, max: COUNT.1 },
-    "The number of latest attempts that count. Default: `failures`.",
+    "The number of latest attempts that count. Default: `failures`, or 100 with `share`.",
 );
+const FAILED_SHARE: ParameterInfo = ParameterInfo::optional(
+    "share",
+    ParameterKind::PerMillion,
+    "In the place of `failures`: the share of failed attempts that opens it.",
+);
+const MIN_CALLS: ParameterInfo = ParameterInfo::optional(
+    "min_calls",
+    ParameterKind::Integer { min: COUNT.0, max: COUNT.1 },
+    "How many attempts it must have seen before it computes that share. Default: `of`.",
+);
+const AT_MOST: ParameterInfo = ParameterInfo::optional(
+    "at_most",
+    ParameterKind::PerMillion,
+    "The largest share of the replicas that can be ejected. Default: 100%.",
+);
+/// The window of resilience4j.
+const WINDOW_OF_SHARE: i64 = 100;
 const FOR: ParameterInfo = ParameterInfo::duration(
     "for",
     30 * SECOND,
     "How long it stays open before it lets one attempt through.",
 );
-const BREAKER_KEYS: &[ParameterInfo] = &[FAILURES, OF, FOR];
-const BREAKER_FORM: Form =
-    Form::AnyOf(&[Form::Table(&Table::of_parameters(BREAKER_KEYS)), Form::Flag]);
-const BREAKER: Key =
-    Key::optional("breaker", BREAKER_FORM, "A circuit breaker for all replicas of the callee.");
-const EJECT: Key =
-    Key::optional("eject", BREAKER_FORM, "A circuit breaker for each replica of the callee.");
+const BREAKER_KEYS: &[ParameterInfo] = &[FAILURES, FAILED_SHARE, MIN_CALLS, OF, FOR];
+const BREAKER_TABLE: Table = Table::of_parameters(BREAKER_KEYS);
+const BREAKER: Key = Key::optional(
+    "breaker",
+    Form::AnyOf(&[Form::Table(&BREAKER_TABLE), Form::Flag]),
+    "A circuit breaker for all replicas of the callee.",
+);
+const EJECT: Key = Key::optional(
+    "eject",
+    Form::AnyOf(&[
+        Form::Table(&Table::of_parameters(&[AT_MOST]).including(&[BREAKER_TABLE])),
+        Form::Flag,
+    ]),
+    "A circuit breaker for each replica of the callee.",
+);
 
 const EVERY: ParameterInfo =
     ParameterInfo::duration("every", 2 * SECOND, "The interval between the starts of two checks.");
@@ -130,14 +179,19 @@ pub(super) const HEALTH: Key = Key::optional(
     "Health checks of the callee's replicas.",
 );
 
-pub(super) const TABLE: Table = Table::of(&[TIMEOUT, BREAKER, EJECT, HEALTH]).with_parameters(KEYS);
+pub(super) const TABLE: Table =
+    Table::of(&[TIMEOUT, TOTAL_TIMEOUT, RETRY_ON, BREAKER, EJECT, HEALTH]).with_parameters(KEYS);
 
 /// The defaults of a table that are guesses, each with the keys that can state it.
 type Guesses = &'static [(GuessedKey, &'static [&'static str])];
-const BREAKER_GUESSES: Guesses =
-    &[(GuessedKey::BreakerFailures, &[FAILURES.name]), (GuessedKey::BreakerTime, &[FOR.name])];
-const EJECT_GUESSES: Guesses =
-    &[(GuessedKey::EjectionFailures, &[FAILURES.name]), (GuessedKey::EjectionTime, &[FOR.name])];
+const BREAKER_GUESSES: Guesses = &[
+    (GuessedKey::BreakerFailures, &[FAILURES.name, FAILED_SHARE.name]),
+    (GuessedKey::BreakerTime, &[FOR.name]),
+];
+const EJECT_GUESSES: Guesses = &[
+    (GuessedKey::EjectionFailures, &[FAILURES.name, FAILED_SHARE.name]),
+    (GuessedKey::EjectionTime, &[FOR.name]),
+];
 const HEALTH_GUESSES: Guesses = &[
     (GuessedKey::HealthInterval, &[EVERY.name, PAUSE.name]),
     (GuessedKey::HealthTimeout, &[CHECK_TIMEOUT.name]),
@@ -150,6 +204,7 @@ const HEALTH_GUESSES: Guesses = &[
 pub(super) struct PolicyKeys {
     settings: Settings,
     spans: BTreeMap<&'static str, Span>,
+    retry_on: Option<Vec<RetryReason>>,
     breaker: Switch<Breaker>,
     ejection: Switch<Breaker>,
     health: Switch<HealthCheck>,
@@ -182,12 +237,16 @@ impl<T: Clone> Switch<T> {
 impl PolicyKeys {
     pub fn read(fields: &mut Fields, scope: &Scope) -> Self {
         let mut given = parameters::read_given(fields, KEYS, scope);
-        if let Some(ns) = fields.parse(TIMEOUT, timeout) {
-            given.settings.0.insert(TIMEOUT.name.into(), Setting::Duration(ns));
+        for key in [TIMEOUT, TOTAL_TIMEOUT] {
+            given.settings.0.extend(
+                fields.parse(key, timeout).map(|ns| (key.name.into(), Setting::Duration(ns))),
+            );
         }
         let mut keys = Self {
+            retry_on: fields
+                .parse(RETRY_ON, |item| value::list(item, "a list of failures", retry_reason)),
             breaker: switch(fields, BREAKER, BREAKER_GUESSES, |fields| breaker(fields, scope)),
-            ejection: switch(fields, EJECT, EJECT_GUESSES, |fields| breaker(fields, scope)),
+            ejection: switch(fields, EJECT, EJECT_GUESSES, |fields| ejection(fields, scope)),
             health: switch(fields, HEALTH, HEALTH_GUESSES, |fields| health(fields, scope)),
             settings: given.settings,
             spans: given.spans,
@@ -201,6 +260,7 @@ impl PolicyKeys {
     /// These keys on top of more general ones.
     pub fn over(&self, general: &Self) -> Self {
         let mut merged = Self {
+            retry_on: self.retry_on.clone().or_else(|| general.retry_on.clone()),
             breaker: self.breaker.or(&general.breaker),
             ejection: self.ejection.or(&general.ejection),
             health: self.health.or(&general.health),
@@ -209,6 +269,53 @@ impl PolicyKeys {
         merged.settings.0.extend(self.settings.0.clone());
         merged.spans.extend(self.spans.clone());
         merged
+    }
+
+    /// The policy of a caller whose calls pass through a proxy with the policy `mesh`. The limits of both apply.
+    pub fn through(&self, mesh: &Self) -> Self {
+        let mut both = self.over(mesh);
+        let limit = |keys: &Self| keys.settings.integer(LIMIT.name).unwrap_or(i64::MAX);
+        if limit(mesh) < limit(self) {
+            both.take_from(mesh, &[LIMIT.name, WAIT.name, WAITERS.name]);
+        }
+        let ns = |keys: &Self, key: Key| {
+            keys.settings.duration(key.name).unwrap_or(CallPolicy::NO_TIMEOUT)
+        };
+        let attempts = |keys: &Self| keys.settings.integer(ATTEMPTS.name).unwrap_or(1);
+        // One attempt of the caller covers all attempts of the proxy.
+        let outer_ns = ns(self, TIMEOUT).min(ns(mesh, TOTAL_TIMEOUT));
+        let (timeout_ns, total_ns) = if attempts(self) == 1 {
+            both.take_from(mesh, &[ATTEMPTS.name, BACKOFF.name, BACKOFF_MAX.name, JITTER.name]);
+            both.retry_on.clone_from(&mesh.retry_on);
+            (outer_ns.min(ns(mesh, TIMEOUT)), outer_ns.min(ns(self, TOTAL_TIMEOUT)))
+        } else {
+            let multiplies =
+                mesh.retry_on.as_ref().is_none_or(|it| it.contains(&RetryReason::Error));
+            let all = attempts(self) * if multiplies { attempts(mesh) } else { 1 };
+            both.take_from(self, &[BACKOFF.name, BACKOFF_MAX.name, JITTER.name]);
+            both.settings.0.insert(ATTEMPTS.name.into(), Setting::Integer(all));
+            both.retry_on.clone_from(&self.retry_on);
+            let longest_ns = outer_ns.saturating_mul(attempts(self).unsigned_abs());
+            let is_split = all > attempts(self);
+            (
+                outer_ns.min(ns(mesh, TIMEOUT)),
+                ns(self, TOTAL_TIMEOUT).min(if is_split { longest_ns } else { u64::MAX }),
+            )
+        };
+        for (key, ns) in [(TIMEOUT, timeout_ns), (TOTAL_TIMEOUT, total_ns)] {
+            both.settings.0.insert(key.name.into(), Setting::Duration(ns));
+        }
+        both
+    }
+
+    /// Sets these keys as `other` does, or leaves them unset as it does.
+    fn take_from(&mut self, other: &Self, keys: &[&'static str]) {
+        for &key in keys {
+            self.settings.0.remove(key);
+            self.spans.remove(key);
+            self.settings.0.extend(other.settings.0.get(key).map(|it| (key.into(), it.clone())));
+            self.spans.extend(other.span(key).map(|span| (key, span)));
+        }
     }
 
     pub(crate) fn without_health(self) -> Self {
@@ -247,6 +354,7 @@ impl PolicyKeys {
         let is_hedge_late = settings.duration(HEDGE.name) >= settings.duration(TIMEOUT.name);
         check(HEDGE, is_hedge_late, "`hedge` must be shorter than the call's `timeout`");
         check(WAIT, self.span(LIMIT.name).is_none(), "`wait` needs `limit`");
+        check(WAITERS, self.span(LIMIT.name).is_none(), "`waiters` needs `limit`");
         mistakes
     }
 
@@ -269,6 +377,10 @@ impl PolicyKeys {
                 jitter_per_million: settings.per_million(JITTER.name).expect("it has a default"),
                 ..RetryPolicy::single_attempt(0)
             },
+            total_timeout_ns: settings
+                .duration(TOTAL_TIMEOUT.name)
+                .filter(|ns| *ns != CallPolicy::NO_TIMEOUT),
+            retry_on: self.retry_on.clone(),
             has_default_backoff: !self.spans.contains_key(BACKOFF.name),
             hedge_after_ns: settings.duration(HEDGE.name),
             passes_deadline: settings.flag(DEADLINE.name) == Some(true),
@@ -276,7 +388,8 @@ impl PolicyKeys {
         }
     }
 
-    pub fn link(&self, to: Vec<PartId>) -> Link {
+    pub fn link(&self, to: Vec<PartId>, is_local_by_default: bool) -> Link {
+        let waiters_max = self.settings.integer(WAITERS.name).map(|count| count as usize);
         let settings = self.with_defaults();
         let policy = settings.choice(POLICY.name).expect("it has a default");
         let position = Balancing::NAMES.iter().position(|name| *name == policy);
@@ -286,7 +399,12 @@ impl PolicyKeys {
             health: self.health.value(),
             budget_per_million: settings.per_million(BUDGET.name),
             limit: settings.integer(LIMIT.name).map(|limit| limit as u32),
-            wait_ns: settings.duration(WAIT.name).expect("it has a default"),
+            wait_ns: self
+                .settings
+                .duration(WAIT.name)
+                .unwrap_or(waiters_max.map_or(0, |_| CallPolicy::NO_TIMEOUT)),
+            waiters_max,
+            prefers_near: settings.flag(PREFER_LOCAL.name).unwrap_or(is_local_by_default),
             breaker: self.breaker.value(),
             ejection: self.ejection.value(),
         }
@@ -343,28 +461,40 @@ fn switch<T>(
     guesses: Guesses,
     read: impl FnOnce(&mut Fields) -> T,
 ) -> Switch<T> {
-    let Some(item) = fields.get(key.name) else { return Switch::Unset };
-    let mut table = match item.get_ref().as_bool() {
-        Some(false) => return Switch::Off,
-        Some(true) => fields.empty(key.name),
-        None => fields.section(key.name),
-    };
-    let value = read(&mut table);
-    let mut unstated = Vec::new();
-    for (guessed, names) in guesses {
-        if names.iter().all(|name| table.get(name).is_none()) {
-            unstated.push((*guessed, table.path_of(names[0])));
-        }
+    if fields.get(key.name).is_none() {
+        return Switch::Unset;
     }
-    table.finish();
-    Switch::On(value, unstated)
+    let on = fields.switch(key, |table| {
+        let value = read(table);
+        let mut unstated = Vec::new();
+        for (guessed, names) in guesses {
+            if names.iter().all(|name| table.get(name).is_none()) {
+                unstated.push((*guessed, table.path_of(names[0])));
+            }
+        }
+        Switch::On(value, unstated)
+    });
+    on.unwrap_or(Switch::Off)
+}
+
+fn retry_reason(item: &Item) -> Result<RetryReason, ParseError> {
+    let name = value::choice(item, &RetryReason::NAMES)?;
+    let position = RetryReason::NAMES.iter().position(|other| *other == name);
+    Ok(RetryReason::ALL[position.expect("it is one of the names")])
 }
 
 fn breaker(fields: &mut Fields, scope: &Scope) -> Breaker {
     let given = parameters::read(fields, BREAKER_KEYS, scope);
     given.positive(fields, &[FOR.name]);
-    let failures = given.integer(FAILURES.name);
-    let window = given.settings.integer(OF.name).unwrap_or(failures);
+    let share = given.settings.per_million(FAILED_SHARE.name);
+    if share.is_some() {
+        fields.refuse(FAILURES.name, "cannot be combined with `share`");
+    } else if given.span(FAILED_SHARE.name).is_none() {
+        fields.refuse(MIN_CALLS.name, "needs `share`");
+    }
+    let failures = share.map_or(given.integer(FAILURES.name), |_| 1);
+    let window =
+        given.settings.integer(OF.name).unwrap_or(share.map_or(failures, |_| WINDOW_OF_SHARE));
     if window < failures {
         let title = format!("{failures} of the last {window} attempts can never fail");
         fields.report(ParseError::new(
@@ -373,7 +503,20 @@ fn breaker(fields: &mut Fields, scope: &Scope) -> Breaker {
             "must be at least `failures`",
         ));
     }
-    Breaker { failures: failures as u32, window: window as u32, open_ns: given.duration(FOR.name) }
+    let calls_min = share.map_or(0, |_| given.settings.integer(MIN_CALLS.name).unwrap_or(window));
+    Breaker {
+        failures: failures as u32,
+        share_per_million: share.unwrap_or(0),
+        window: window as u32,
+        calls_min: calls_min.min(window) as u32,
+        open_per_million_max: 1_000_000,
+        open_ns: given.duration(FOR.name),
+    }
+}
+
+fn ejection(fields: &mut Fields, scope: &Scope) -> Breaker {
+    let share = parameters::read(fields, &[AT_MOST], scope).settings.per_million(AT_MOST.name);
+    Breaker { open_per_million_max: share.unwrap_or(1_000_000), ..breaker(fields, scope) }
 }
 
 fn health(fields: &mut Fields, scope: &Scope) -> HealthCheck {

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::{
-    Action, Admission, Call, Cost, Endpoint, EndpointId, Guess, GuessPlace, GuessedKey, Lease,
-    Part, PartId, PartKind, Scaling, Service, Step, Trigger, Verb,
+    Action, Admission, Amount, Call, Cost, Endpoint, EndpointId, Guess, GuessPlace, GuessedKey,
+    Lease, Part, PartId, PartKind, Service, Step, Trigger, Verb,
 };
 use wrack_history::SmolStr;
 use wrack_history::call_graph::PartType;
@@ -12,42 +12,37 @@ use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 use wrack_history::duration::SECOND;
 use wrack_history::sort::OrderBy;
 
+use super::lifecycle::{self, LIVENESS, MAX_REPLICAS, MIN_REPLICAS, Operations, READINESS};
 use super::links::Calls;
 use super::outline::{Declared, Outline, check_plain_name};
 use super::policy::{self, PolicyKeys};
 use super::promises::{self, WrittenPromise};
 use super::steps::{self, CONFLICT_RETRIES, LOCAL};
-use super::{Draft, NODES_MAX, backends, cost, numbered};
+use super::versions::VERSION;
+use super::{Draft, backends, cost, numbered};
 use crate::diagnostic::Span;
 use crate::fields::{Fields, Item};
 use crate::form::{self, Form};
+use crate::imports::kubernetes::KUBERNETES;
 use crate::key::{Key, Table};
 use crate::parameters::{self, Given};
 use crate::parse_error::ParseError;
 use crate::scope::Scope;
 use crate::value;
 
-const REPLICAS: ParameterInfo =
-    ParameterInfo::integer("replicas", (1, NODES_MAX as i64), 1, "The number of nodes.");
-const MAX_REPLICAS: ParameterInfo = ParameterInfo::optional(
-    "max_replicas",
-    ParameterKind::Integer { min: 1, max: NODES_MAX as i64 },
-    "The number of replicas up to which the action `scale` can add some. Default: `replicas`.",
-);
-const MIN_REPLICAS: ParameterInfo = ParameterInfo::optional(
-    "min_replicas",
-    ParameterKind::Integer { min: 1, max: NODES_MAX as i64 },
-    "The number of replicas down to which the action `scale` can remove some. Default: `replicas`.",
-);
-const START: ParameterInfo =
-    ParameterInfo::duration("start", 0, "How long a replica refuses connections after a restart.");
 pub(super) const PUBLIC: ParameterInfo = ParameterInfo::optional(
     "public",
     ParameterKind::Flag,
     "Whether users call it. Default: only if nothing else does.",
 );
-const COMMON: Table = Table::of_parameters(&[REPLICAS, MAX_REPLICAS, MIN_REPLICAS, START, PUBLIC])
-    .including(&[cost::TABLE, policy::TABLE]);
+pub(super) const CALLERS: Key = Key::optional(
+    "callers",
+    Form::Table(&policy::TABLE),
+    "The policy that a service mesh applies to all calls to it.",
+);
+const COMMON: Table = Table::of(&[KUBERNETES, cost::CORES, cost::CPU, CALLERS, VERSION])
+    .with_parameters(&[PUBLIC])
+    .including(&[lifecycle::TABLE, cost::TABLE, policy::TABLE]);
 
 pub(super) const TO: Key =
     Key::required("to", form::TEXTS, "The services or balancers to which it forwards.");
@@ -100,7 +95,7 @@ const CONSUMERS_BY_DEFAULT: u32 = 10;
 const ENDPOINT: Key = Key::optional(
     "endpoint",
     Form::Map(&Form::AnyOf(&[
-        Form::Table(&Table::of(&[]).including(&[BEHAVIOUR, cost::COST])),
+        Form::Table(&Table::of(&[cost::CPU]).including(&[BEHAVIOUR, cost::COST])),
         Form::Flag,
     ])),
     "Its endpoints, by name.",
@@ -151,6 +146,8 @@ pub(super) struct Notes {
     pub endpoints: BTreeMap<EndpointId, EndpointNote>,
     /// The services and balancers that set `public`.
     pub public: BTreeMap<PartId, bool>,
+    /// The policies under `callers`.
+    pub meshes: BTreeMap<PartId, PolicyKeys>,
     /// The position of the store of each lease.
     pub leases: BTreeMap<PartId, Span>,
     /// The endpoints that deep health checks call, each with the position of that check.
@@ -212,7 +209,7 @@ pub(super) fn callable_endpoints(name: &SmolStr, service: &Item) -> BTreeSet<Smo
 
 /// The keys that services and balancers share.
 struct Common {
-    given: Given,
+    operations: Operations,
     admission: Admission,
     cost: Cost,
     policy: PolicyKeys,
@@ -220,12 +217,33 @@ struct Common {
 
 impl Common {
     fn read(fields: &mut Fields, id: PartId, notes: &mut Notes, scope: &Scope) -> Self {
+        // These keys are read before and after the parts.
+        fields.get(CALLERS.name);
+        fields.get(VERSION.name);
+        fields.refuse(KUBERNETES.name, "can only be set on the service itself, in a scenario file");
         let given = parameters::read(fields, COMMON.parameters, scope);
-        check_replicas(&given, fields);
         notes.public.extend(given.settings.flag(PUBLIC.name).map(|is_public| (id, is_public)));
-        let admission = cost::admission(fields, scope);
-        let cost = cost::cost(fields, &Cost::FREE);
-        Self { given, admission, cost, policy: PolicyKeys::read(fields, scope) }
+        let millicores = fields.parse(cost::CORES, cost::millicores);
+        Self {
+            operations: Operations::read(fields, scope),
+            admission: Admission { millicores, ..cost::admission(fields, scope) },
+            cost: cost::cost_with_cpu(fields, &Cost::FREE),
+            policy: PolicyKeys::read(fields, scope),
+        }
+    }
+
+    /// Checks the endpoints that its probes call.
+    fn check_probes(&self, fields: &Fields, calls: &mut Calls) {
+        let lifecycle = &self.operations.lifecycle;
+        for (key, probe) in [(READINESS, &lifecycle.readiness), (LIVENESS, &lifecycle.liveness)] {
+            if let Some(endpoint) = probe.as_ref().and_then(|probe| probe.endpoint.as_ref()) {
+                fields.accept(calls.add_health_check(
+                    calls.caller,
+                    endpoint,
+                    fields.place_of(key.name),
+                ));
+            }
+        }
     }
 
     fn into_draft(
@@ -234,12 +252,20 @@ impl Common {
         kind: fn(Service) -> PartKind,
         service: Service,
     ) -> Draft {
-        let [min, initial, max] = replica_counts(&self.given);
-        let scaling = (min < max).then_some(Scaling { initial, min });
-        let kind = kind(Service { start_ns: self.given.duration(START.name), scaling, ..service });
+        let Operations { replicas, start_ns, mut lifecycle } = self.operations;
+        // A queue would keep events for a spare node, too.
+        let is_broadcast =
+            |it: &Endpoint| matches!(it.trigger, Trigger::Event { is_broadcast: true, .. });
+        if let Some(rollout) =
+            lifecycle.rollout.as_mut().filter(|_| service.endpoints.iter().any(is_broadcast))
+        {
+            rollout.surge = Amount::Count(0);
+        }
+        let surge = lifecycle.rollout.map_or(0, |rollout| rollout.limits(replicas.max)[0]);
+        let kind = kind(Service { start_ns, replicas, lifecycle, ..service });
         let name = declared.name.clone();
         Draft {
-            nodes: numbered(&name, max),
+            nodes: numbered(&name, replicas.max + surge),
             part: Part {
                 name,
                 nodes: 0..0,
@@ -253,46 +279,21 @@ impl Common {
     }
 }
 
-/// The smallest, the initial and the largest number of replicas.
-fn replica_counts(given: &Given) -> [usize; 3] {
-    let initial = given.integer(REPLICAS.name);
-    [MIN_REPLICAS, REPLICAS, MAX_REPLICAS]
-        .map(|key| given.settings.integer(key.name).unwrap_or(initial) as usize)
-}
-
-fn check_replicas(given: &Given, fields: &Fields) {
-    let [min, initial, max] = replica_counts(given);
-    let bounds = [(MIN_REPLICAS, min > initial, "most"), (MAX_REPLICAS, max < initial, "least")];
-    for (key, is_wrong, side) in bounds {
-        if given.sound && is_wrong {
-            let title = format!("`{}` must be at {side} `replicas`", key.name);
-            let label = format!("`replicas` is {initial}");
-            fields.report(ParseError::new(fields.place_of(key.name), title, label));
-        }
+/// Refuses a range of replicas on a service with a lease.
+pub(super) fn check_scaling(part: &Part, declared: &Declared) -> Result<(), ParseError> {
+    if !part
+        .service()
+        .is_some_and(|service| service.replicas.can_scale() && service.lease.is_some())
+    {
+        return Ok(());
     }
-}
-
-/// Refuses a range of replicas on a part whose replicas cannot come and go.
-pub(super) fn check_scaling(
-    part: &Part,
-    declared: &Declared,
-    is_public: bool,
-) -> Result<(), ParseError> {
-    let Some(service) = part.service().filter(|service| service.scaling.is_some()) else {
-        return Ok(());
-    };
-    let (why, help) = if is_public {
-        ("users call it directly", "put a `[balancer.NAME]` in front of it")
-    } else if service.lease.is_some() {
-        ("only the holder of its lease works", "remove `max_replicas` and `min_replicas`")
-    } else {
-        return Ok(());
-    };
     let mut keys = [MAX_REPLICAS, MIN_REPLICAS].into_iter();
     let item = keys.find_map(|key| declared.item.get_ref().get(key.name));
     let span = item.map_or(declared.span.clone(), Item::span);
-    let title = format!("`{}` cannot be scaled, because {why}", part.name);
-    Err(ParseError::new(span, title, "needs a fixed number of replicas").help(help))
+    let title =
+        format!("`{}` cannot be scaled, because only the holder of its lease works", part.name);
+    Err(ParseError::new(span, title, "needs a fixed number of replicas")
+        .help("remove `max_replicas` and `min_replicas`"))
 }
 
 /// Reads a balancer, as a service in which each endpoint only calls the endpoint of the same name.
@@ -308,6 +309,7 @@ pub(super) fn balancer(
     let common = Common::read(&mut fields, id, notes, scope);
     let span = fields.place_of(TO.name);
     let mut calls = Calls::new(&fields, id, outline, notes, common.policy.clone(), scope);
+    common.check_probes(&fields, &mut calls);
     fields.finish();
     let targets = targets?;
     for target in targets
@@ -349,6 +351,7 @@ pub(super) fn service<'a>(
     let declared = outline.part(id);
     let common = Common::read(&mut fields, id, notes, scope);
     let mut calls = Calls::new(&fields, id, outline, notes, common.policy.clone(), scope);
+    common.check_probes(&fields, &mut calls);
     calls.read_policies(fields.section(POLICIES.name));
     let lease = fields.get(LEASE.name).and_then(|_| lease(fields.section(LEASE.name), &mut calls));
     calls.has_local_cache = fields.get(LOCAL_CACHE.name).is_some();
@@ -378,7 +381,7 @@ pub(super) fn service<'a>(
         for (index, (name, span, item)) in entries.into_iter().enumerate() {
             section.accept(check_plain_name("an endpoint", name, &span));
             let mut own = Fields::of(item, section.path_of(name), section.findings);
-            let cost = cost::cost(&mut own, &common.cost);
+            let cost = cost::cost_with_cpu(&mut own, &common.cost);
             endpoints.push(endpoint(
                 &mut own,
                 Heading { name: name.into(), span, index },
@@ -426,9 +429,11 @@ fn endpoint(
     }
     let steps = items.map(|item| calls.sequence(item, &fields.path_of(CALLS.name), &heading.name));
     let mut steps = steps.unwrap_or_default();
+    calls.check_background(&steps, &trigger);
     if let Some(retries) = given.settings.integer(CONFLICT_RETRIES.name) {
-        let all = Step::new(calls.step_id(heading.span.clone()), Action::Sequence(steps));
-        steps = vec![Step { conflict_retries: retries as u32, ..all }];
+        let repeated = steps.extract_if(.., |step| !step.is_background).collect();
+        let all = Step::new(calls.step_id(heading.span.clone()), Action::Sequence(repeated));
+        steps.insert(0, Step { conflict_retries: retries as u32, ..all });
     }
     let kinds = &[PartType::Store, PartType::Cache];
     let returns = fields.parse(RETURNS, |item| {

@@ -1,7 +1,7 @@
 //! The steps of an endpoint.
 
 use toml::de::DeValue;
-use wrack_architecture::{Action, CacheUse, Call, DataId, PartId, Step, Verb};
+use wrack_architecture::{Action, CacheUse, Call, DataId, PartId, Step, Trigger, Verb};
 use wrack_history::SmolStr;
 use wrack_history::call_graph::PartType;
 use wrack_history::catalogue::{ParameterInfo, ParameterKind};
@@ -9,6 +9,7 @@ use wrack_history::catalogue::{ParameterInfo, ParameterKind};
 use super::atomicity::ISOLATION;
 use super::links::Calls;
 use super::policy::{self, PolicyKeys};
+use super::wiring::all_steps;
 use super::{latency, rows};
 use crate::fields::{Fields, Item, key_path};
 use crate::form::{self, Form};
@@ -21,6 +22,7 @@ use crate::value;
 /// The name by which steps refer to the `local_cache` of their service.
 pub(super) const LOCAL: &str = "local";
 
+const MILLION: u32 = 1_000_000;
 const STEP: Form = Form::Recursive(|| FORM);
 const COPIES: ParameterKind = ParameterKind::Integer { min: 1, max: 10_000 };
 
@@ -34,6 +36,11 @@ const PUBLISH: Key =
     Key::optional("publish", Form::Text, "The queue or topic to send an event to.");
 const PARALLEL: Key =
     Key::optional("parallel", Form::List(&STEP), "Steps that run at the same time.");
+const ONE_OF: Key = Key::optional(
+    "one_of",
+    Form::NonEmptyList(&STEP),
+    "Steps of which a request takes one, each with its `share`.",
+);
 const SEQUENCE: Key = Key::optional("sequence", Form::List(&STEP), "Steps that run in sequence.");
 const TRANSACTION: Key = Key::optional(
     "transaction",
@@ -53,6 +60,7 @@ const VERBS: &[&str] = &[
     INVALIDATE.name,
     PUBLISH.name,
     PARALLEL.name,
+    ONE_OF.name,
     SEQUENCE.name,
     TRANSACTION.name,
 ];
@@ -82,7 +90,12 @@ const FAN_OUT: ParameterInfo =
     ParameterInfo::optional("fan_out", COPIES, "How many copies of the step run in parallel.");
 const REPEAT: ParameterInfo =
     ParameterInfo::optional("repeat", COPIES, "How many times the step runs in sequence.");
-const KEYS: &[ParameterInfo] = &[OPTIONAL, SHARE, FAN_OUT, REPEAT, CONFLICT_RETRIES];
+const BACKGROUND: ParameterInfo = ParameterInfo::optional(
+    "background",
+    ParameterKind::Flag,
+    "Whether the step runs after the response, with nobody waiting for it.",
+);
+const KEYS: &[ParameterInfo] = &[OPTIONAL, BACKGROUND, SHARE, FAN_OUT, REPEAT, CONFLICT_RETRIES];
 
 const FROM: Key = Key::optional(
     "from",
@@ -105,6 +118,7 @@ const TABLE: Table = Table::of(&[
     INVALIDATE,
     PUBLISH,
     PARALLEL,
+    ONE_OF,
     SEQUENCE,
     TRANSACTION,
     ISOLATION,
@@ -178,6 +192,10 @@ impl Calls<'_> {
         let mut steps = || self.sequence(item, &fields.path_of(verb), endpoint);
         let action = match verb {
             _ if verb == PARALLEL.name => Action::Parallel(steps()),
+            _ if verb == ONE_OF.name => {
+                let steps = steps();
+                Action::OneOf(fields.accept(self.with_all_shares(steps, item))?)
+            }
             _ if verb == SEQUENCE.name => Action::Sequence(steps()),
             _ if verb == TRANSACTION.name => {
                 let steps = steps();
@@ -208,14 +226,61 @@ impl Calls<'_> {
         Some(Step {
             id,
             action,
-            share_per_million: given.per_million(SHARE.name).unwrap_or(1_000_000),
+            share_per_million: given.per_million(SHARE.name).unwrap_or(MILLION),
             fan_out: copies(FAN_OUT),
             repeat: copies(REPEAT),
             conflict_retries: given.integer(CONFLICT_RETRIES.name).unwrap_or(0) as u32,
             fallback: fallback.map(Box::new),
             undo: undo.map(Box::new),
             is_optional: given.flag(OPTIONAL.name) == Some(true),
+            is_background: given.flag(BACKGROUND.name) == Some(true),
         })
+    }
+
+    /// The steps of a `one_of`. Those without a `share` split the rest. If there are none, the rest of the requests take no step.
+    fn with_all_shares(
+        &mut self,
+        mut steps: Vec<Step>,
+        item: &Item,
+    ) -> Result<Vec<Step>, ParseError> {
+        let is_open = |step: &Step| step.share_per_million == MILLION;
+        let stated = steps
+            .iter()
+            .filter(|step| !is_open(step))
+            .map(|step| u64::from(step.share_per_million))
+            .sum();
+        let Some(rest) = u64::from(MILLION).checked_sub(stated) else {
+            return Err(ParseError::new(
+                item.span(),
+                "the shares add up to more than 100%",
+                "a request takes only one of these steps",
+            ));
+        };
+        if rest > 0 && !steps.iter().any(is_open) {
+            steps.push(Step::new(self.step_id(item.span()), Action::Sequence(Vec::new())));
+        }
+        let open = Vec::from_iter(steps.iter_mut().filter(|step| is_open(step)));
+        let each = rest / open.len().max(1) as u64;
+        open.into_iter().for_each(|step| step.share_per_million = each as u32);
+        Ok(steps)
+    }
+
+    /// Refuses a background step that does not follow a response.
+    pub fn check_background(&self, steps: &[Step], trigger: &Trigger) {
+        for step in all_steps(steps).filter(|step| step.is_background) {
+            let title = if *trigger != Trigger::Request {
+                "a consumer or a job sends no response that a `background` step could follow"
+            } else if steps.iter().all(|outer| outer.id != step.id) {
+                "only a step directly in `calls` can run in the `background`"
+            } else {
+                continue;
+            };
+            self.findings.report(ParseError::new(
+                self.notes.steps[step.id as usize].clone(),
+                title,
+                "remove `background`",
+            ));
+        }
     }
 
     fn call_step(

@@ -79,9 +79,30 @@ impl Miss<'_> {
         if !matches!(found.first(), Some(Mechanism::ClientsCutOff { .. })) {
             found.extend(self.harm.clients());
         }
+        found.extend(self.killed());
         found.extend(self.failed_action());
         found.extend(self.deciding_setting(&found));
         found
+    }
+
+    /// The replicas that the platform killed before the harm ended, in a part that requests waited for.
+    fn killed(&self) -> Option<Mechanism> {
+        let until_ns = self.harm.span()?.to_ns;
+        let parts = &self.run.call_graph.as_ref()?.parts;
+        let nodes = Vec::from_iter(self.suspects().flat_map(|wait| [wait.node, wait.peer]));
+        let is_suspect = |name: &str| {
+            parts
+                .iter()
+                .any(|part| part.name == name && nodes.iter().any(|node| part.nodes.contains(node)))
+        };
+        let mut services =
+            self.run.usage.services.iter().filter(|service| is_suspect(&service.name));
+        services.find_map(|service| {
+            let first = *service.kills.first().filter(|kill| kill.ns <= until_ns)?;
+            let count =
+                service.kills.iter().filter(|kill| kill.reason == first.reason).count() as u64;
+            Some(Mechanism::Killed { first, count })
+        })
     }
 
     fn reasons(&self) -> Vec<Mechanism> {
@@ -130,8 +151,8 @@ impl Miss<'_> {
     fn of_requests(&self, bad: BadRequest) -> Vec<Mechanism> {
         // Requests that waited for a resource were not held up by an election.
         let has_waited_for_resource = self.suspects().next().is_some_and(|wait| {
-            use WaitKind::{Disk, Network, Pool, Queue, Work};
-            matches!(wait.kind, Disk | Network | Pool | Queue | Work)
+            use WaitKind::{Disk, Network, Pool, Queue, Throttled, Work};
+            matches!(wait.kind, Disk | Network | Pool | Queue | Throttled | Work)
         });
         if !has_waited_for_resource {
             if let Some(found) = self.no_quorum(&self.reach) {
