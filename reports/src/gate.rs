@@ -11,12 +11,15 @@ pub(crate) mod sarif;
 use std::collections::BTreeMap;
 
 use wrack_history::account::Outcome;
-use wrack_history::gate::{Case, Class, Finding, Gate, Level, Problem};
+use wrack_history::gate::{Case, ChangedValue, Class, Finding, Gate, Level, Problem};
 use wrack_plain_text::account;
 
 use crate::text;
 
-/// The lines of programs to which findings belong. All other findings are at the line of their scenario.
+/// A sentence names at most this many changed settings.
+const CHANGES_MAX: usize = 4;
+
+/// The lines to which findings belong: that of a changed setting, of a program or of an SLO, or else that of their scenario.
 #[derive(Debug, Default)]
 pub struct GateLocations {
     lines: BTreeMap<[String; 3], (String, usize)>,
@@ -32,7 +35,10 @@ impl GateLocations {
 
     /// Looks up the path of each file in the repository. CI systems need that path, wherever the gate ran.
     pub fn resolve(&mut self, gate: &Gate, in_repository: impl Fn(&str) -> Option<String>) {
-        let of_cases = gate.cases.iter().map(|case| &case.path);
+        let of_cases = gate
+            .cases
+            .iter()
+            .flat_map(|case| case.changes.iter().map(|it| &it.now.file).chain([&case.path]));
         let paths = self.lines.values().map(|(path, _)| path).chain(of_cases);
         self.repository_paths =
             paths.filter_map(|path| Some((path.clone(), in_repository(path)?))).collect();
@@ -44,6 +50,9 @@ impl GateLocations {
     }
 
     fn of<'a>(&'a self, case: &'a Case, finding: &Finding) -> (&'a str, usize) {
+        if let Some(ChangedValue { now, .. }) = case.changes_behind(finding).first() {
+            return (&now.file, now.line);
+        }
         let known =
             self.lines.get(&[&case.scenario, &case.variant, &finding.name].map(String::clone));
         known.map_or((&case.path, case.line), |(path, line)| (path, *line))
@@ -115,7 +124,22 @@ fn sentence(case: Option<&Case>, finding: &Finding) -> String {
         let seeds = text::counted(case.seeds, "seeds");
         words += &format!(" ({} of {seeds})", text::count(finding.seeds));
     }
-    words
+    let changes = case.map_or(&[][..], |case| case.changes_behind(finding));
+    if changes.is_empty() {
+        return words;
+    }
+    let changes = text::first_few(changes.iter().map(change), CHANGES_MAX).join("; ");
+    format!(
+        "{}. Changed since the baseline: {}",
+        words.trim_end_matches('.'),
+        text::paragraph(&changes)
+    )
+}
+
+/// `deploy/api.yaml:41: replicas 4 → 2`.
+fn change(ChangedValue { now, before }: &ChangedValue) -> String {
+    let [before, after] = [before, &now.text].map(|text| text.as_deref().unwrap_or("unset"));
+    format!("{}:{}: {} {before} → {after}", now.file, now.line, now.name)
 }
 
 /// `raft/leader-isolated stale_local_read`; `gate` for findings about the whole gate.

@@ -28,6 +28,7 @@ fn finding(level: Level, class: Class, text: &str) -> Finding {
 
 fn case(variant: &str, findings: Vec<Finding>) -> Case {
     Case {
+        changes: Vec::new(),
         scenario: "raft/a".into(),
         variant: variant.into(),
         path: "scenarios/raft/a b,c:d.toml".into(),

@@ -131,7 +131,7 @@ impl Source {
 const IMPORT_MEBIBYTES_MAX: u64 = 32;
 
 /// The names of the files in a folder, sorted.
-pub fn file_names(folder: &Path) -> Result<Vec<String>> {
+fn file_names(folder: &Path) -> Result<Vec<String>> {
     let paths =
         std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
     let files = paths.iter().filter(|path| path.is_file());
@@ -149,11 +149,16 @@ pub const STANDARD_INPUT: &str = "-";
 /// Errors: those of the system, and `InvalidData` with line and column if the content is not text.
 pub fn read_text(path: &Path) -> Result<String> {
     let mut bytes = Vec::new();
-    match path.to_str() {
-        Some(STANDARD_INPUT) => std::io::stdin().lock().read_to_end(&mut bytes)?,
-        _ => std::fs::File::open(path)?.read_to_end(&mut bytes)?,
-    };
+    open(path)?.read_to_end(&mut bytes)?;
     text::decode(&bytes).map_err(|error| Error::new(ErrorKind::InvalidData, error))
+}
+
+/// A file, or standard input for `-`.
+pub fn open(path: &Path) -> Result<Box<dyn std::io::BufRead>> {
+    Ok(match path.to_str() {
+        Some(STANDARD_INPUT) => Box::new(std::io::stdin().lock()),
+        _ => Box::new(std::io::BufReader::new(std::fs::File::open(path)?)),
+    })
 }
 
 /// Whether the path can be read only once: standard input, a pipe or a device.

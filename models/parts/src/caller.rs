@@ -153,6 +153,7 @@ impl Drop for AbandonWatch<'_, '_> {
             end_ns,
             attempts: self.call.attempts_sent.get(),
             link: self.caller.link_of(self.call),
+            endpoint: self.caller.endpoint_of(self.call),
             error: Some(CallError::Timeout),
         };
         process.deployment.record_call(process.part_id, callee, sample);
@@ -226,6 +227,7 @@ impl<'a> Caller<'a> {
             end_ns: deployment.true_ns.get(),
             attempts: call.attempts_sent.get(),
             link: self.link_of(&call),
+            endpoint: self.endpoint_of(&call),
             error: result.as_ref().err().map(|failure| failure.error),
         };
         deployment.record_call(self.process.part_id, self.last_callee(&call), sample);
@@ -417,6 +419,11 @@ impl<'a> Caller<'a> {
 
     fn link_of(&self, call: &OpenCall<'_>) -> Option<[NodeIndex; 2]> {
         Some([self.process.id().0, call.tried.responsible.get()?.0])
+    }
+
+    fn endpoint_of(&self, call: &OpenCall<'_>) -> Option<u16> {
+        let service = self.process.architecture().part(self.last_callee(call)).service()?;
+        service.endpoint(&call.outgoing.request.function).map(|position| position as u16)
     }
 
     /// The part that the latest attempt went to, or else the link's first callee.

@@ -113,6 +113,10 @@ pub enum Resource {
     Workers {
         part: SmolStr,
     },
+    /// The CPU limit of a service.
+    Cpu {
+        part: SmolStr,
+    },
     RateLimit {
         part: SmolStr,
     },
@@ -321,6 +325,7 @@ impl Flaw {
 impl Resource {
     fn name(&self) -> String {
         match self {
+            Self::Cpu { part } => format!("cpu-{part}"),
             Self::Workers { part } => format!("workers-{part}"),
             Self::RateLimit { part } => format!("rate-limit-{part}"),
             Self::Pool { caller, callee } => format!("pool-{caller}-{callee}"),
@@ -334,13 +339,17 @@ impl Resource {
 
     /// Whether it limits how much work can be done.
     pub fn is_capacity(&self) -> bool {
-        matches!(self, Self::Workers { .. } | Self::RateLimit { .. } | Self::Pool { .. })
+        matches!(
+            self,
+            Self::Workers { .. } | Self::Cpu { .. } | Self::RateLimit { .. } | Self::Pool { .. }
+        )
     }
 
     /// The part that has it.
     pub fn owner(&self) -> &SmolStr {
         match self {
             Self::Workers { part }
+            | Self::Cpu { part }
             | Self::RateLimit { part }
             | Self::Rotation { part }
             | Self::Unknown { part }

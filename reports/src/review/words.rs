@@ -88,7 +88,9 @@ fn title(weakness: &Weakness, symptoms: &[Symptom]) -> String {
             Flaw::Invariant => format!("The store {place} breaks an invariant of its design"),
         },
         Weakness::Outlasts { resource } => match resource {
-            Resource::Workers { part } => format!("The backlog at {part} outlasts its cause"),
+            Resource::Workers { part } | Resource::Cpu { part } => {
+                format!("The backlog at {part} outlasts its cause")
+            }
             _ if resource.is_capacity() => {
                 format!("An outage outlasts its cause, and exhausts {resource}")
             }
@@ -140,6 +142,7 @@ fn title(weakness: &Weakness, symptoms: &[Symptom]) -> String {
 impl Display for Resource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Cpu { part } => write!(f, "the CPU limit of {part}"),
             Self::Workers { part } => write!(f, "the workers of {part}"),
             Self::RateLimit { part } => write!(f, "the rate limit of {part}"),
             Self::Pool { caller, callee } => write!(f, "the pool of {caller} for {callee}"),

@@ -112,6 +112,8 @@ pub struct CallSample {
     pub attempts: u32,
     /// The node that called, and the last node that served or failed the call. `None` if the call reached no node.
     pub link: Option<[NodeIndex; 2]>,
+    /// The position of the endpoint that served it, in the callee or in the consumer.
+    pub endpoint: Option<u16>,
     /// Why its last attempt failed; `None` if it succeeded.
     pub error: Option<CallError>,
 }

@@ -133,6 +133,9 @@ pub struct Case {
     pub path: String,
     /// The line of the scenario file that sets the expectation of the variant, from 1.
     pub line: usize,
+    /// The settings in manifests and configuration files that have changed since the baseline.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<ChangedValue>,
     /// `valid`, or the code of the anomaly that is expected.
     pub expected: String,
     /// Number of seeds whose run is as expected.
@@ -148,6 +151,18 @@ pub struct Case {
     pub findings: Vec<Finding>,
     /// Metrics over all seeds, by name.
     pub metrics: BTreeMap<String, Measured>,
+}
+
+impl Case {
+    /// The changed settings, if the finding is one that they can have caused.
+    pub fn changes_behind(&self, finding: &Finding) -> &[ChangedValue] {
+        let is_news = match finding.class {
+            Class::New | Class::Metric | Class::Unknown => !finding.level.passes(),
+            Class::Ongoing => finding.level == Level::Regression,
+            _ => false,
+        };
+        if is_news { &self.changes } else { &[] }
+    }
 }
 
 /// A measured value.

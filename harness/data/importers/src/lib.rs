@@ -60,6 +60,7 @@ pub use layout::Layout;
 use parts::Part;
 pub use parts::{Recorded, read_parts};
 use recorder::Recorder;
+pub use source::unpacked_text;
 use source::{Place, Source, small};
 pub use unused::assumption as unused;
 use vocabulary::Vocabulary;

@@ -105,6 +105,23 @@ pub struct Source<'a> {
     place: Place,
 }
 
+/// The whole text of a file that can be compressed with gzip or zstd.
+///
+/// Errors: the reason why it cannot be read, or that it has more than this many mebibytes.
+pub fn unpacked_text(from: &mut dyn BufRead, mebibytes_max: u64) -> Result<String, String> {
+    let reason = |stop| match stop {
+        Stop::Malformed { reason, .. } => reason,
+        Stop::Io(error) => error.to_string(),
+    };
+    let mut source = Source::open(from).map_err(reason)?;
+    let mut bytes = Vec::new();
+    let read = Read::take(&mut source, (mebibytes_max << 20) + 1).read_to_end(&mut bytes);
+    if read.map_err(|error| reason(source.damage(error)))? as u64 > mebibytes_max << 20 {
+        return Err(format!("the text is longer than {mebibytes_max} MiB"));
+    }
+    Ok(String::from_utf8_lossy_owned(bytes))
+}
+
 impl<'a> Source<'a> {
     /// Recognizes compression by the first bytes.
     ///

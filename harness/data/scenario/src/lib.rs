@@ -97,6 +97,7 @@ pub use search::{SEARCH, search, search_of_system, settings_to_draw};
 pub use secret::{Secrets, without_secrets};
 pub use slo::{Alerting, Bound, Objective, Slices};
 pub use suggestion::nearest;
+pub use system::path_between;
 pub use system::reference::{bring_in_system, system_file};
 pub use system::{Subject, System, read_system};
 pub use template::{playlist_scenario_template, playlist_template, template};

@@ -307,6 +307,7 @@ fn sections(mut root: Fields, mut scope: Scope, path: &str, given: Given<'_>) ->
         kind: ScenarioKind::File,
         hash: String::new(),
         source: String::new(),
+        imported_values: Vec::new(),
         defaults: Vec::new(),
         title: heading.title,
         story: heading.story,

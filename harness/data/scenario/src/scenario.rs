@@ -39,6 +39,8 @@ pub struct Scenario {
     /// The text of the file.
     #[serde(skip)]
     pub source: String,
+    /// The settings that it takes from other files, with paths from the working folder. Only the command line fills them in.
+    pub imported_values: Vec<wrack_history::gate::ImportedValue>,
     /// The title, one line.
     pub title: String,
     /// What happens, in a paragraph.

@@ -78,6 +78,7 @@ impl Reviewer<'_> {
         }
         let stalled = all_up.bottleneck.as_ref().and_then(|resource| match resource {
             Resource::Workers { part }
+            | Resource::Cpu { part }
             | Resource::RateLimit { part }
             | Resource::Pool { callee: part, .. } => Some(part.clone()),
             _ => None,
@@ -133,9 +134,9 @@ impl Reviewer<'_> {
             return regions;
         }
         let replicated =
-            self.subject.parts().filter(|part| part.service().is_some() && part.nodes.len() > 1);
+            self.subject.parts().filter(|part| part.service().is_some() && most_replicas(part) > 1);
         let busiest = replicated.map(|part| {
-            let count = part.nodes.len() as u64;
+            let count = most_replicas(part) as u64;
             (
                 u64::from(utilisation.get(&part.name).copied().unwrap_or(0)) * count / (count - 1),
                 &part.name,
@@ -201,10 +202,11 @@ impl Reviewer<'_> {
         for part in subject.parts().filter(|part| part.service().is_some()) {
             // An autoscaler would have added all replicas by then.
             let is_lost = *failure == Failure::ReplicaLost { part: part.name.clone() };
-            let replicas = (part.nodes.len() - usize::from(is_lost)) as i64;
+            let replicas = (most_replicas(part) - usize::from(is_lost)) as i64;
             if replicas != plan::replicas(part) as i64 {
                 let keys = ["replicas", "min_replicas"].into_iter();
                 settings.extend(keys.map(|key| Setting::at(&section(part), key, replicas)));
+                settings.push(Setting::at(&section(part), "autoscale", false));
             }
         }
         if let Failure::RegionLost { region } = failure {
@@ -221,14 +223,18 @@ impl Reviewer<'_> {
             .map(|(part, share)| (Resource::Workers { part: part.clone() }, u64::from(*share)));
         let rate_limits = self.subject.parts().filter_map(|part| {
             let allowed = part.admission.rate_per_kilosecond?
-                * part.nodes.len() as u64
+                * most_replicas(part) as u64
                 * (timing.failure_ns() / SECOND);
             Some((
                 Resource::RateLimit { part: part.name.clone() },
                 seen.attempts(&part.name) * 1_000 * 1_000_000 / allowed,
             ))
         });
-        workers.chain(rate_limits).collect()
+        let cpu = seen
+            .cpu
+            .iter()
+            .map(|(part, share)| (Resource::Cpu { part: part.clone() }, u64::from(*share)));
+        workers.chain(cpu).chain(rate_limits).collect()
     }
 
     /// What was lacking in a run; `None` if the load was served well.
@@ -330,4 +336,9 @@ fn next_guess(rate: u64, usage: &Usage) -> u64 {
 fn rounded(rate: u64) -> u64 {
     let unit = 10_u64.pow(rate.max(10).ilog10() - 1);
     (rate / unit * unit).max(1)
+}
+
+/// The number of a part's nodes, without those that only a rollout uses.
+fn most_replicas(part: &wrack_architecture::Part) -> usize {
+    part.service().map_or(part.nodes.len(), |service| service.replicas.max)
 }

@@ -50,6 +50,8 @@ pub struct Observation {
     pub(crate) strained: BTreeSet<Resource>,
     /// The utilisation of each part's busiest node during the failure, in millionths.
     pub(crate) utilisation: BTreeMap<SmolStr, u32>,
+    /// The same for the CPU limits of services.
+    pub(crate) cpu: BTreeMap<SmolStr, u32>,
     /// The queues of the parts that were saturated in its last third.
     pub(crate) backlogs: BTreeMap<SmolStr, u64>,
     pub(crate) promises: Vec<JudgedPromise>,
@@ -155,6 +157,7 @@ impl Observation {
                 EXHAUSTED_PERCENT,
             ),
             utilisation: pressure::utilisation(run, timing.during()),
+            cpu: pressure::cpu(run, &timing.during()),
             backlogs: pressure::backlogs(run, timing.late()),
             slos: run.slos.iter().map(slo).collect(),
             map: run.service_map.clone().filter(|_| yardsticks.is_empty()),

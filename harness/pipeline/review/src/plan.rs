@@ -69,10 +69,12 @@ fn of_replicas(architecture: &Architecture, of: &Part) -> Vec<Failure> {
         architecture.calls().iter().any(|(_, to)| architecture.part(*to).name == of.name);
     let mut failures = Vec::new();
     match &of.kind {
-        PartKind::Service(_) => {
+        PartKind::Service(service) => {
             failures.push(Failure::ReplicaLost { part: part() });
-            failures
-                .extend((is_replicated && is_called).then(|| Failure::Rollout { part: part() }));
+            failures.extend(
+                (is_replicated && is_called || service.lifecycle.rollout.is_some())
+                    .then(|| Failure::Rollout { part: part() }),
+            );
         }
         PartKind::Store(store) if is_replicated && !store.is_leaderless() => {
             failures.push(Failure::PrimaryLost { part: part() });
@@ -182,5 +184,7 @@ fn detection_ns(part: &Part) -> u64 {
         };
         round_ns * u64::from(check.failures) + check.timeout_ns
     });
+    let probes = [&service.lifecycle.readiness, &service.lifecycle.liveness].into_iter().flatten();
+    let checks_ns = checks_ns.chain(probes.map(wrack_architecture::Probe::detection_ns));
     checks_ns.chain(service.lease.as_ref().map(|lease| lease.duration_ns)).max().unwrap_or(0)
 }

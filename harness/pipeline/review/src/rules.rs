@@ -237,7 +237,8 @@ impl Rules<'_> {
                 }
                 _ => return None,
             };
-            let usual = *self.results.get(&Failure::None)?.utilisation.get(name)? as usize;
+            let healthy = self.results.get(&Failure::None)?;
+            let usual = *healthy.utilisation.get(name).max(healthy.cpu.get(name))? as usize;
             let all = plan::replicas(part);
             (usual * all >= SATURATED_PER_MILLION as usize * all.saturating_sub(lost))
                 .then_some(weakness)
@@ -250,7 +251,10 @@ impl Rules<'_> {
         let part = self.subject.part(name);
         if plan::replicas(part) == 1 {
             Weakness::SingleReplica
-        } else if seen.exhausted.contains(&Resource::Workers { part: name.clone() }) {
+        } else if [Resource::Workers { part: name.clone() }, Resource::Cpu { part: name.clone() }]
+            .iter()
+            .any(|it| seen.exhausted.contains(it))
+        {
             Weakness::NoHeadroom { part: name.clone() }
         } else if part.store().is_some_and(|store| store.is_primary_replica()) {
             Weakness::NeedsReplica { store: name.clone() }

@@ -15,6 +15,7 @@ mod noise;
 mod observed;
 mod observer;
 pub mod sources;
+pub mod worse;
 
 pub use baseline::{Baseline, BaselineGroup};
 pub use checks::Checks;

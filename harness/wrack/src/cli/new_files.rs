@@ -9,14 +9,17 @@ use super::SCENARIO;
 #[derive(Debug, Args)]
 pub struct New {
     /// Name: `my-scenario` or `folder/my-scenario`, or a compose file; a copy by default keeps the name of the original
-    #[arg(required_unless_present_any = ["from", "architecture", "traces"])]
+    #[arg(required_unless_present_any = ["from", "architecture", "traces", "manifests"])]
     pub name: Option<String>,
     /// Create an architecture instead: services, caches and stores, with a fault and an SLO
     #[arg(long, conflicts_with_all = ["from", "gameday", "system"])]
     pub architecture: bool,
-    /// Draft the architecture from exported traces: OTLP JSON or Jaeger JSON
+    /// Draft the architecture from exported traces: files or folders with the JSON of OTLP, Jaeger or Zipkin
     #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["from", "gameday", "system"])]
     pub traces: Vec<PathBuf>,
+    /// Draft the architecture from Kubernetes manifests, and bind its services to them: files or folders
+    #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["from", "gameday", "system"])]
+    pub manifests: Vec<PathBuf>,
     /// Create a game day instead: a playlist and the scenario that it runs
     #[arg(long, conflicts_with = "from")]
     pub gameday: bool,

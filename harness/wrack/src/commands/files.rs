@@ -9,9 +9,9 @@ use wrack_runner::Catalogue;
 use wrack_runs::search::regression;
 use wrack_scenario::folder::{self, Listing, Skipped};
 use wrack_scenario::{
-    ALTERNATIVE, Given, ImportKind, Opened, Override, Scenario, bring_in_files, bring_in_openslo,
-    bring_in_system, design_of, is_other_file, is_playlist, read_openslo, resembles_scenario,
-    system_file, value_files, with_overrides,
+    ALTERNATIVE, Complete, Given, ImportKind, Opened, Override, Scenario, bring_in_files,
+    bring_in_openslo, bring_in_system, design_of, is_other_file, is_playlist, read_openslo,
+    resembles_scenario, system_file, value_files, with_overrides,
 };
 
 use super::system::{compose, is_repeated};
@@ -146,7 +146,8 @@ pub fn read_for(
     let mut skipped = Vec::new();
     let several = sources.len() > 1;
     for source in sources {
-        let text = with_overrides(&scenario_text(&source, catalogue)?, overrides);
+        let Complete { text, values, .. } = complete(&source, catalogue)?;
+        let text = with_overrides(&text, overrides);
         let design = design_of(&text).unwrap_or_default();
         // A program that was built without some designs still contains their scenarios.
         if several
@@ -159,7 +160,10 @@ pub fn read_for(
             continue;
         }
         match source.read(&text, catalogue, given) {
-            Ok(scenario) => scenarios.push(scenario),
+            Ok(mut scenario) => {
+                scenario.imported_values = values;
+                scenarios.push(scenario);
+            }
             Err(_) if !several && is_system_file(&text) => return Err(no_scenario(source.path())),
             Err(diagnostics) => {
                 errln!("{}", diagnostics.render(true));
@@ -269,6 +273,10 @@ fn text_with_system(source: &Source, catalogue: &Names) -> Result<String, Failur
 
 /// The text of a scenario, including everything that it takes from other files.
 pub fn scenario_text(source: &Source, catalogue: &Names) -> Result<String, Failure> {
+    complete(source, catalogue).map(|complete| complete.text)
+}
+
+fn complete(source: &Source, catalogue: &Names) -> Result<Complete, Failure> {
     let text = text_with_slos(source, catalogue)?;
     let path = source.path().display().to_string();
     let complete = bring_in_files(&path, &text, |file, kind| {
@@ -282,14 +290,19 @@ pub fn scenario_text(source: &Source, catalogue: &Names) -> Result<String, Failu
             (opened, _) => Ok(opened),
         }
     });
-    let complete = complete.map_err(|diagnostics| {
+    let mut complete = complete.map_err(|diagnostics| {
         errln!("{}", diagnostics.render(true));
         Failure::input(format!("{path} cannot use a file that it names: nothing was run"))
     })?;
     for notice in &complete.notices {
         remark(format_args!("{path}: {notice}"));
     }
-    Ok(complete.text)
+    for value in &mut complete.values {
+        let file = source.beside(&value.file);
+        let short = wrack_scenario::path_between(Path::new("."), file.path());
+        value.file = short.as_deref().unwrap_or(file.path()).display().to_string();
+    }
+    Ok(complete)
 }
 
 /// The text of a scenario, including its system and the objectives from its OpenSLO file.

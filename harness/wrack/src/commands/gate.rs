@@ -1,6 +1,7 @@
 //! `wrack gate`: runs scenarios, and compares the results with a policy and a baseline.
 
 mod baseline;
+mod causes;
 mod parts;
 mod review;
 mod search;
@@ -49,7 +50,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let baseline = options.baseline.as_deref().map(baseline::read).transpose()?;
     require_deterministic(options.on.engine)?;
     let designs = &with_engine(designs, options.on.engine)?;
-    let Parts { scenarios, reviewed, paths, search, sweeps } = Parts::read(designs, options)?;
+    let Parts { mut scenarios, reviewed, paths, search, sweeps } = Parts::read(designs, options)?;
     folder.begin()?;
     if folder.has_earlier_gate() {
         start::verify(&scenarios, search.as_ref(), options)?;
@@ -61,7 +62,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
         locations: GateLocations::default(),
         swept_seeds: None,
     };
-    let mut observed = job.run_scenarios(scenarios, &paths)?;
+    let mut observed = job.run_scenarios(&mut scenarios, &paths)?;
     for scenario in &reviewed {
         observed.push(review::observe(scenario, designs, options)?);
     }
@@ -76,6 +77,9 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let revision = wrack_runner::determinism::revision();
     let known = Known { policy: &policy, baseline: baseline.as_ref(), seeds, today, revision };
     let mut gate = decide(&known, &observed);
+    if let Some(baseline) = &baseline {
+        job.explain_metrics(&mut gate, baseline, &observed, &scenarios)?;
+    }
     baseline::offer_renewal(&mut gate, options, baseline.as_ref());
     // A sweep stores only some of its runs.
     for finding in gate.cases.iter_mut().flat_map(|case| &mut case.findings) {
@@ -122,11 +126,11 @@ impl Job<'_> {
     /// Runs all variants of scenarios, which a second process finds at these paths.
     fn run_scenarios(
         &mut self,
-        mut placed: Vec<Placed>,
+        placed: &mut [Placed],
         paths: &[PathBuf],
     ) -> Result<Vec<Observed>, Failure> {
         let mut cases = Vec::new();
-        for (designs, scenarios) in &mut placed {
+        for (designs, scenarios) in placed {
             // Hand-written regressions are known only by their folder. The order affects no verdict.
             scenarios.order_by(|scenario| {
                 scenario.kind != ScenarioKind::Regression

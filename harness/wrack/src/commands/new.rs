@@ -18,8 +18,8 @@ use crate::source::Source;
 /// Writes a commented scenario that is ready to run, a game day with its scenario, or a copy of either.
 pub fn new(designs: &Catalogue, options: &New) -> Result<Exit, Failure> {
     let names = &designs.names();
-    if options.architecture || !options.traces.is_empty() {
-        return architecture::write(options, names);
+    if options.architecture || !options.traces.is_empty() || !options.manifests.is_empty() {
+        return architecture::write(options, designs);
     }
     match (&options.from, &options.name) {
         (Some(from), name) if is_compose(from) => describe(from, name.as_deref()),

@@ -178,7 +178,15 @@ impl Replica<'_> {
             self.process_event(index, call, event).await
         };
         let end_ns = deployment.true_ns.get();
-        let sample = CallSample { origin, start_ns, end_ns, attempts: 1, link: None, error };
+        let sample = CallSample {
+            origin,
+            start_ns,
+            end_ns,
+            attempts: 1,
+            link: None,
+            endpoint: Some(index as u16),
+            error,
+        };
         deployment.record_call(self.process.part_id, self.caller.callee(call.link), sample);
         error.is_none()
     }

@@ -82,7 +82,7 @@ impl Replica<'_> {
             (Verb::External, _) if call.rules.condition == Some(Condition::LeaseHolder) => {
                 with_value("call", Command::ServeHolder)
             }
-            (Verb::External, _) => with_value("call", Command::Serve),
+            (Verb::External, _) => with_value("call", Command::Execute { work_ns }),
             (Verb::Revert, PartKind::External { .. }) => with_value("revert", Command::Revert),
             (Verb::Read, _) => Question::new(
                 "read",

@@ -116,6 +116,7 @@ fn requests(run: &Run) -> Vec<CallSample> {
             end_ns: request.until_ns,
             attempts: attempts.unwrap_or(1),
             link: None,
+            endpoint: None,
             error: (!request.is_served).then_some(error),
         })
     });

@@ -21,7 +21,15 @@ fn measure(end_ns: u64, logs: Vec<Vec<CallSample>>) -> ServiceMap {
 
 fn sample(start_ms: u64, length_ms: u64, error: Option<CallError>) -> CallSample {
     let end_ns = (start_ms + length_ms) * MS;
-    CallSample { origin: 0, start_ns: start_ms * MS, end_ns, attempts: 1, link: None, error }
+    CallSample {
+        origin: 0,
+        start_ns: start_ms * MS,
+        end_ns,
+        attempts: 1,
+        link: None,
+        endpoint: None,
+        error,
+    }
 }
 
 #[test]

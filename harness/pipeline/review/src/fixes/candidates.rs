@@ -86,9 +86,8 @@ impl Menu<'_> {
                 );
                 [vec![one_more], self.for_dead_replica(&self.links_to(store))].concat()
             }
-            Weakness::NoHeadroom { part } | Weakness::Rollout { part } => {
-                vec![self.one_more_replica(part)]
-            }
+            Weakness::NoHeadroom { part } => vec![self.one_more_replica(part)],
+            Weakness::Rollout { part } => self.for_rollout(part),
             Weakness::SingleReplica => {
                 let parts = self.finding.failing_parts();
                 let second =
@@ -136,7 +135,7 @@ impl Menu<'_> {
         let retrying = self.on_the_way(|hop| hop.call.policy.retries.attempts_max > 1);
         let budgets = self.set(&retrying, "budget", "10%");
         let shedding = match resource {
-            Resource::Workers { part } => {
+            Resource::Workers { part } | Resource::Cpu { part } => {
                 vec![Setting::at(&section(self.subject.part(part)), "max_wait", "1s")]
             }
             Resource::Pool { caller, callee } => {
@@ -230,6 +229,40 @@ impl Menu<'_> {
         );
         let changes = [Vec::new()].into_iter().chain(self.for_dead_replica(&links));
         changes.map(|change| [failovers.clone(), change].concat()).collect()
+    }
+
+    fn for_rollout(&self, name: &str) -> Vec<Vec<Setting>> {
+        let part = self.subject.part(name);
+        let Some(lifecycle) =
+            part.service().map(|it| &it.lifecycle).filter(|it| it.rollout.is_some())
+        else {
+            return vec![self.one_more_replica(name)];
+        };
+        let set = |keys: [&str; 2], value: Value| {
+            Setting::at(&keys::below(&section(part), [keys[0]]), keys[1], value)
+        };
+        // A replica has to serve until its callers know that it has left, and then to finish its requests.
+        let seconds = lifecycle.discovery_ns.div_ceil(wrack_history::duration::SECOND) + 2;
+        let mut sleep = vec![set(["stop", "delay"], format!("{seconds}s").into())];
+        let grace_seconds =
+            lifecycle.stop.map_or(0, |stop| stop.grace_ns / wrack_history::duration::SECOND);
+        sleep.extend((grace_seconds < seconds + 2).then(|| set(["stop", "grace"], "30s".into())));
+        let has_probe = lifecycle
+            .readiness
+            .as_ref()
+            .is_none_or(|probe| probe.depth != wrack_architecture::ProbeDepth::Process);
+        let probe = Vec::from_iter((!has_probe).then(|| set(["readiness", "every"], "2s".into())));
+        let pace =
+            vec![set(["rollout", "surge"], 1.into()), set(["rollout", "unavailable"], 0.into())];
+        let safe = [sleep.clone(), probe.clone()].concat();
+        vec![
+            sleep,
+            probe,
+            pace.clone(),
+            safe.clone(),
+            [safe, pace].concat(),
+            self.one_more_replica(name),
+        ]
     }
 
     fn one_more_replica(&self, name: &str) -> Vec<Setting> {

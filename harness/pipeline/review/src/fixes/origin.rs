@@ -44,6 +44,21 @@ fn locate(file: &str, text: &str, setting: &Setting) -> Option<(usize, Origin)> 
         item = inner;
         depth += 1;
     }
+    let manifests =
+        item.get_ref().get("kubernetes").map(|it| it.get_ref().get("file").unwrap_or(it));
+    let manifest = manifests.and_then(|it| child(it, "0").unwrap_or(it).get_ref().as_str());
+    if let Some((manifest, field)) =
+        manifest.zip(field_in_manifest(&setting.path[depth..].join(".")))
+    {
+        let value = setting.value.to_string();
+        let value = if field.to_lowercase().ends_with("seconds") {
+            value.replace(['"', 's'], "")
+        } else {
+            value
+        };
+        let key = format!("{field} of {}", setting.path[1]);
+        return Some((depth, Origin::Configuration { file: beside(file, manifest), key, value }));
+    }
     let text_of = |key: &str| item.get_ref().get(key)?.get_ref().as_str();
     if let (Some(configuration), Some(key)) = (text_of("file"), text_of("key")) {
         let in_unit = || {
@@ -58,6 +73,19 @@ fn locate(file: &str, text: &str, setting: &Setting) -> Option<(usize, Origin)> 
     }
     let line = text[..item.span().start].matches('\n').count() + 1;
     Some((depth, Origin::Scenario { file: file.into(), line }))
+}
+
+/// The field of a Deployment that stands for a key which a fix can set.
+fn field_in_manifest(key: &str) -> Option<&'static str> {
+    Some(match key {
+        "replicas" => "replicas",
+        "stop.delay" => "lifecycle.preStop.sleep.seconds",
+        "stop.grace" => "terminationGracePeriodSeconds",
+        "readiness.every" => "readinessProbe.periodSeconds",
+        "rollout.surge" => "strategy.rollingUpdate.maxSurge",
+        "rollout.unavailable" => "strategy.rollingUpdate.maxUnavailable",
+        _ => return None,
+    })
 }
 
 fn child<'t, 'a>(item: &'t Spanned<DeValue<'a>>, name: &str) -> Option<&'t Spanned<DeValue<'a>>> {

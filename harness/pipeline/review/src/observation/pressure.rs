@@ -26,9 +26,14 @@ pub(super) fn exhausted(
     time: Range<u64>,
     calls_percent: u64,
 ) -> BTreeSet<Resource> {
-    let mut exhausted = BTreeSet::new();
+    let mut throttled = cpu(run, &time);
+    throttled.retain(|_, share| *share >= SATURATED_PER_MILLION);
+    let mut exhausted =
+        BTreeSet::from_iter(throttled.keys().map(|part| Resource::Cpu { part: part.clone() }));
     for (part, usage) in nodes(run, &time) {
+        // Workers that wait for the CPU are not what has run out.
         if usage.utilisation_per_million() >= SATURATED_PER_MILLION
+            && !throttled.contains_key(&part)
             && usage.queue_max + usage.shed > 0
         {
             exhausted.insert(Resource::Workers { part });
@@ -46,6 +51,16 @@ pub(super) fn utilisation(run: &Run, time: Range<u64>) -> BTreeMap<SmolStr, u32>
         *highest = usage.utilisation_per_million().max(*highest);
     }
     busiest
+}
+
+/// For each service with a CPU limit, the share of it that its busiest replica has used.
+pub(super) fn cpu(run: &Run, time: &Range<u64>) -> BTreeMap<SmolStr, u32> {
+    let services = run.usage.services.iter();
+    services
+        .filter_map(|it| {
+            Some((it.name.clone(), it.cpu.iter().map(|cpu| cpu.mean_per_million(time)).max()?))
+        })
+        .collect()
 }
 
 /// The longest queue of each part that has a saturated node.

@@ -67,7 +67,10 @@ pub(crate) fn deepest_of<'a>(
 
 /// How far from the user a request meets a resource, if it does. A callee lies deeper than the call to it.
 fn depth(route: &Route, resource: &Resource) -> Option<usize> {
-    let is_of_callee = matches!(resource, Resource::Workers { .. } | Resource::RateLimit { .. });
+    let is_of_callee = matches!(
+        resource,
+        Resource::Workers { .. } | Resource::Cpu { .. } | Resource::RateLimit { .. }
+    );
     let hops = route.hops.iter().filter(|hop| uses(hop, resource));
     let depths = hops.map(|hop| 2 * route.chain(hop).count() + usize::from(is_of_callee));
     depths.max().or((is_of_callee && route.is_entry(resource.owner())).then_some(0))

@@ -58,6 +58,9 @@ pub struct BaselineGroup {
     /// Whether its findings list duplicates separately from losses. Earlier releases used one name for both.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub separates_too_many: bool,
+    /// The settings that the scenario has taken from other files, by their owners and names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub values: BTreeMap<String, BTreeMap<String, Option<String>>>,
     /// Metrics over all seeds.
     pub metrics: BTreeMap<String, Measured>,
     /// Each metric in each seed, in the order of the seeds.
@@ -96,7 +99,15 @@ impl Baseline {
                     counted.map(|(name, seen)| (name.clone(), seen.violations.clone()));
                 let reaching = group.seen.iter().filter(|(_, seen)| !seen.extent.is_empty());
                 let extents = reaching.map(|(name, seen)| (name.clone(), seen.extent.clone()));
+                let mut values = BTreeMap::<_, BTreeMap<_, _>>::new();
+                for value in &group.values {
+                    values
+                        .entry(value.owner.clone())
+                        .or_default()
+                        .insert(value.name.clone(), value.text.clone());
+                }
                 BaselineGroup {
+                    values,
                     scenario: group.scenario.clone(),
                     scenario_hash: group.scenario_hash.clone(),
                     meaning: Some(group.meaning.clone()),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use wrack_history::Catalogue;
+use wrack_history::gate::ImportedValue;
 use wrack_scenario::regression::Notice;
 use wrack_scenario::{Expectation, Objective, Scenario};
 
@@ -28,6 +29,8 @@ pub struct Context {
     /// What the scenario tests; absent in sweeps of earlier releases.
     pub checks: Option<Checks>,
     pub(crate) line: usize,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) values: Vec<ImportedValue>,
     pub(crate) meaning: Option<Meaning>,
     pub(crate) names_operations: Option<bool>,
     pub(crate) has_swarm: bool,
@@ -45,6 +48,7 @@ impl Context {
         let names = scenario.objective_names().into_iter().zip(short_names);
         Self {
             line: scenario.line_of(&variant.variant),
+            values: scenario.imported_values.clone(),
             meaning: Some(Meaning::of(scenario, variant, catalogue)),
             names_operations: Some(scenario.operations.is_some()),
             has_swarm: scenario.swarm.is_some(),

@@ -20,6 +20,7 @@ use self::growth::Recurrence;
 use self::metrics::Comparison;
 use crate::gate::baseline::{Baseline, BaselineGroup};
 use crate::gate::observed::{Gap, Observed, Seen};
+use crate::gate::worse;
 use crate::tally::Breach;
 
 /// A finding that is absent with a smaller probability than this counts as resolved.
@@ -171,6 +172,7 @@ fn case(known: &Known<'_>, group: &Observed) -> Case {
         variant: group.variant.clone(),
         path: group.path.clone(),
         line: group.line,
+        changes: baseline.map(|before| worse::changes(before, group)).unwrap_or_default(),
         expected: group.expected.clone(),
         found: group.found,
         seeds: group.seeds,

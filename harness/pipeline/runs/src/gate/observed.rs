@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::account::Account;
-use wrack_history::gate::{Level, Measured};
+use wrack_history::gate::{ImportedValue, Level, Measured};
 use wrack_scenario::regression::Notice;
 
 use crate::gate::checks::Checks;
@@ -74,6 +74,8 @@ pub struct Observed {
     pub path: String,
     /// The line in the scenario file with the expected result of the variant.
     pub line: usize,
+    /// The settings that the scenario takes from other files.
+    pub values: Vec<ImportedValue>,
     pub variant: String,
     /// `valid`, or the code of the anomaly that is expected.
     pub expected: String,

@@ -41,6 +41,7 @@ impl Observer {
             excuses_objectives: !tally.group().objectives_decide,
             path: context.path,
             line: context.line,
+            values: context.values,
             is_built_in: context.is_built_in,
             is_search: context.is_search,
             meaning: context.meaning.unwrap_or_else(by_hash),

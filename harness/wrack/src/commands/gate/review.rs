@@ -36,6 +36,7 @@ pub(super) fn observe(
         checks: Some(Default::default()),
         path: scenario.path.clone(),
         line: 1,
+        values: scenario.imported_values.clone(),
         variant: wrack_plain_text::text::REFERENCE.into(),
         expected: "valid".into(),
         account: [Entry::new(Subject::Run, "the experiments of the review", Outcome::Held)]

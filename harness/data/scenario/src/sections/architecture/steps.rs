@@ -102,8 +102,11 @@ const FROM: Key = Key::optional(
     Form::Choice(&["primary", "replica"]),
     "Which node of a store answers a read.",
 );
-const TIME: Key =
-    Key::optional("time", latency::FORM, "Replaces the `time` of the store that the step calls.");
+const TIME: Key = Key::optional(
+    "time",
+    latency::FORM,
+    "Replaces the `time` of the store or the external dependency that the step calls.",
+);
 const CACHE: Key =
     Key::optional("cache", Form::Text, "The cache that is asked first, and filled after a miss.");
 const TTL: Key = Key::optional("ttl", form::DURATION, "Replaces the `ttl` of the cache.");
@@ -316,8 +319,11 @@ impl Calls<'_> {
         } else if fields.choice(FROM).is_some_and(|node| node == "replica") {
             verb = Verb::ReadReplica;
         }
-        if kind != PartType::Store {
-            fields.refuse(TIME.name, "applies only to a step that reads or writes a store");
+        if kind != PartType::Store && (verb != Verb::External || fields.get("if").is_some()) {
+            fields.refuse(
+                TIME.name,
+                "applies only to a step that uses a store, or plainly calls an external dependency",
+            );
         }
         let has_result =
             !matches!(verb, Verb::Write | Verb::Revert | Verb::Invalidate | Verb::Publish);

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_history::quantile::{MEDIAN, at_quantile};
 
-use super::requests::{Call, Callee, EndpointId, Request, Trigger};
+use super::requests::{Callee, EndpointId, Request, Trigger};
 use super::spans::{Backend, BackendKind};
+use super::ways::{self, Way};
 
 /// Below the limits of an architecture, to leave room for the parts that a draft adds.
 const DEPTH_MAX: usize = 20;
@@ -17,34 +18,21 @@ pub struct Graph {
     pub backends: BTreeMap<Backend, Vec<u64>>,
 }
 
-#[derive(Default)]
 pub struct Endpoint {
+    /// How many of its requests came from outside. For a consumer, those are the events of a queue that nothing traced fills.
     pub from_users: usize,
     /// One for each request.
     pub own_ns: Vec<u64>,
     pub durations_ns: Vec<u64>,
-    /// In the order in which they usually start.
-    pub steps: Vec<Step>,
+    pub ways: Vec<Way>,
+    /// What it does after its response.
+    pub background: Way,
+    /// The durations of its calls, by callee.
+    pub calls: BTreeMap<Callee, Vec<u64>>,
     /// The callees that are omitted, each with the reason.
     pub omitted: Vec<(Callee, &'static str)>,
-    pub late_calls: usize,
-    /// The mean duration of a simulated request if all its steps ran in sequence.
-    pub held_ns: u64,
-}
-
-/// All calls of an endpoint to one callee.
-pub struct Step {
-    pub callee: Callee,
-    /// How many requests made such a call.
-    pub requests: usize,
-    /// The mean number of calls in those requests, and how many of them usually run at once.
-    pub count: usize,
-    pub concurrency: usize,
-    /// Whether it changes data, and so cannot repeat.
-    pub is_change: bool,
-    pub durations_ns: Vec<u64>,
-    /// The callees whose calls usually overlap with these.
-    pub overlaps: BTreeSet<Callee>,
+    /// The callees whose calls change data.
+    pub changing: BTreeSet<Callee>,
 }
 
 /// What one request to an endpoint causes.
@@ -55,26 +43,28 @@ struct Reach {
     is_change: bool,
 }
 
-/// The calls of one request, by callee.
-type Calls<'a> = BTreeMap<&'a Callee, Vec<&'a Call>>;
-
 impl Graph {
     pub fn of(requests: &[Request]) -> Self {
         let mut by_endpoint = BTreeMap::<_, Vec<_>>::new();
         let mut backends = BTreeMap::<_, Vec<_>>::new();
         for request in requests {
             by_endpoint.entry(request.endpoint.clone()).or_default().push(request);
-            if let Trigger::Event(queue) = &request.endpoint.trigger {
-                backends.entry(queue.clone()).or_default();
-            }
             for call in &request.calls {
                 if let Callee::Backend { backend, .. } = &call.callee {
                     backends.entry(backend.clone()).or_default().push(call.served_ns);
                 }
             }
         }
-        let endpoints = by_endpoint.into_iter().map(|(id, requests)| (id, endpoint(&requests)));
+        let endpoints = by_endpoint.into_iter().map(|(id, requests)| (id, Endpoint::of(&requests)));
         let mut graph = Self { endpoints: endpoints.collect(), backends };
+        for (id, endpoint) in &mut graph.endpoints {
+            if let Trigger::Event(queue) = &id.trigger
+                && !graph.backends.contains_key(queue)
+            {
+                graph.backends.insert(queue.clone(), Vec::new());
+                endpoint.from_users = endpoint.own_ns.len();
+            }
+        }
         // Starting where users do, a cycle loses the call that leads back.
         let mut ids = Vec::from_iter(graph.endpoints.keys().cloned());
         ids.sort_by_key(|id| std::cmp::Reverse(graph.endpoints[id].from_users));
@@ -97,13 +87,13 @@ impl Graph {
         }
         path.push(id.clone());
         let mut reach = Reach::default();
-        for mut step in std::mem::take(&mut self.endpoint(id).steps) {
-            let next = self.reached_by(&step.callee);
+        for (callee, count) in self.endpoints[id].most_calls() {
+            let next = self.reached_by(&callee);
             if next.iter().any(|next| path.contains(next)) {
-                self.endpoint(id).omitted.push((step.callee, "it would close a cycle"));
+                self.endpoint(id).omit(callee, "it would close a cycle");
                 continue;
             }
-            let is_change = matches!(step.callee, Callee::Backend { is_write: true, .. });
+            let is_change = matches!(&callee, Callee::Backend { backend, is_write: true, .. } if backend.kind != BackendKind::External);
             let mut below = Reach { depth: 0, calls: 1, is_change };
             for next in &next {
                 let too_deep = Reach { depth: DEPTH_MAX, ..Reach::default() };
@@ -113,38 +103,21 @@ impl Graph {
                 below.calls += one.calls + 1;
                 below.is_change |= one.is_change;
             }
-            step.is_change = below.is_change;
-            let calls = reach.calls + below.calls * if step.is_change { 1 } else { step.count };
+            let calls = reach.calls + below.calls * count;
             if below.depth > DEPTH_MAX || calls > CALLS_MAX {
-                self.endpoint(id)
-                    .omitted
-                    .push((step.callee, "the request would cause too many calls"));
+                self.endpoint(id).omit(callee, "the request would cause too many calls");
                 continue;
             }
-            let depth = reach.depth.max(below.depth);
-            reach = Reach { depth, calls, is_change: reach.is_change || step.is_change };
-            self.endpoint(id).steps.push(step);
+            self.endpoint(id).changing.extend(below.is_change.then_some(callee));
+            reach = Reach {
+                depth: reach.depth.max(below.depth),
+                calls,
+                is_change: reach.is_change || below.is_change,
+            };
         }
         path.pop();
-        self.endpoint(id).held_ns = self.held_ns(&self.endpoints[id]);
         known.insert(id.clone(), reach);
         reach
-    }
-
-    /// In the traces, a call can outlast its request. A simulated request waits for it.
-    fn held_ns(&self, endpoint: &Endpoint) -> u64 {
-        let sum = |values: &[u64]| values.iter().map(|ns| u128::from(*ns)).sum::<u128>();
-        let waits = endpoint.steps.iter().map(|step| {
-            let total_ns = match &step.callee {
-                Callee::Endpoint(id) => {
-                    u128::from(self.endpoints[id].held_ns) * step.durations_ns.len() as u128
-                }
-                Callee::Backend { .. } => sum(&step.durations_ns),
-            };
-            total_ns / step.concurrency as u128
-        });
-        let mean_ns = (sum(&endpoint.own_ns) + waits.sum::<u128>()) / endpoint.own_ns.len() as u128;
-        mean_ns.try_into().unwrap_or(u64::MAX)
     }
 
     fn endpoint(&mut self, id: &EndpointId) -> &mut Endpoint {
@@ -162,68 +135,65 @@ impl Graph {
             Callee::Backend { .. } => Vec::new(),
         }
     }
-}
 
-fn endpoint(requests: &[&Request]) -> Endpoint {
-    let grouped = Vec::from_iter(requests.iter().map(|request| {
-        let mut calls = Calls::new();
-        request.calls.iter().for_each(|call| calls.entry(&call.callee).or_default().push(call));
-        calls
-    }));
-    let callees = BTreeSet::from_iter(grouped.iter().flat_map(|calls| calls.keys().copied()));
-    let mut ordered = Vec::from_iter(callees.iter().copied());
-    ordered.sort_by_cached_key(|callee| {
-        median(grouped.iter().filter_map(|calls| Some(calls.get(callee)?[0].start_ns)).collect())
-    });
-    Endpoint {
-        from_users: requests.iter().filter(|request| request.is_from_user).count(),
-        own_ns: requests.iter().map(|request| request.own_ns()).collect(),
-        durations_ns: requests.iter().map(|request| request.duration_ns).collect(),
-        steps: ordered.into_iter().map(|callee| step(callee, &callees, &grouped)).collect(),
-        omitted: Vec::new(),
-        held_ns: 0,
-        late_calls: requests.iter().map(|request| request.late_calls).sum(),
+    /// The number of requests from outside.
+    pub fn traces(&self) -> usize {
+        self.endpoints.values().map(|endpoint| endpoint.from_users).sum()
+    }
+
+    pub fn endpoints_of<'a>(
+        &'a self,
+        service: &'a str,
+    ) -> impl Iterator<Item = (&'a EndpointId, &'a Endpoint)> {
+        self.endpoints.iter().filter(move |(id, _)| id.service == service)
     }
 }
 
-fn step(callee: &Callee, callees: &BTreeSet<&Callee>, requests: &[Calls<'_>]) -> Step {
-    let own = Vec::from_iter(requests.iter().filter_map(|calls| calls.get(callee)));
-    let durations_ns = Vec::from_iter(own.iter().copied().flatten().map(|call| call.served_ns));
-    let count = (durations_ns.len() + own.len() / 2) / own.len();
-    let usually_overlaps = |other: &&Callee| {
-        let pairs = requests.iter().filter_map(|calls| calls.get(callee).zip(calls.get(other)));
-        let answers = pairs.map(|(own, others)| {
-            own.iter().any(|call| others.iter().any(|other| overlap(call, other)))
+impl Endpoint {
+    fn of(requests: &[&Request]) -> Self {
+        let [awaited, background] = [false, true].map(|is_background| {
+            let own = requests.iter().map(|request| {
+                request.calls.iter().filter(|call| call.is_background == is_background)
+            });
+            Vec::from_iter(own.map(ways::by_callee))
         });
-        let answers = Vec::from_iter(answers);
-        2 * answers.iter().filter(|overlaps| **overlaps).count() > answers.len()
-    };
-    Step {
-        callee: callee.clone(),
-        requests: own.len(),
-        count,
-        concurrency: median(own.iter().map(|calls| concurrency(calls)).collect()).clamp(1, count),
-        is_change: false,
-        durations_ns,
-        overlaps: callees.iter().copied().filter(usually_overlaps).cloned().collect(),
+        let mut calls = BTreeMap::<_, Vec<_>>::new();
+        for call in requests.iter().flat_map(|request| &request.calls) {
+            calls.entry(call.callee.clone()).or_default().push(call.served_ns);
+        }
+        Self {
+            from_users: requests.iter().filter(|request| request.is_from_user).count(),
+            own_ns: requests.iter().map(|request| request.own_ns()).collect(),
+            durations_ns: requests.iter().map(|request| request.duration_ns).collect(),
+            ways: ways::of(&awaited),
+            background: ways::way(&Vec::from_iter(&background)),
+            calls,
+            omitted: Vec::new(),
+            changing: BTreeSet::new(),
+        }
     }
-}
 
-/// Timestamps are rounded, so an overlap must cover a tenth of the shorter call.
-fn overlap(one: &Call, other: &Call) -> bool {
-    let common_ns = one.end_ns.min(other.end_ns).saturating_sub(one.start_ns.max(other.start_ns));
-    common_ns > (one.end_ns - one.start_ns).min(other.end_ns - other.start_ns) / 10
-}
+    /// The most calls that one request makes to each callee.
+    fn most_calls(&self) -> BTreeMap<Callee, usize> {
+        let mut most = BTreeMap::new();
+        for step in self.ways.iter().chain([&self.background]).flat_map(|way| &way.steps) {
+            let calls = most.entry(step.callee.clone()).or_insert(0);
+            *calls = step.counts.iter().map(|count| count.calls).fold(*calls, usize::max);
+        }
+        most
+    }
 
-/// The most calls that run at once. They are sorted by their start.
-fn concurrency(calls: &[&Call]) -> usize {
-    let mut running = Vec::<&Call>::new();
-    let counts = calls.iter().map(|call| {
-        running.retain(|earlier| overlap(earlier, call));
-        running.push(call);
-        running.len()
-    });
-    counts.max().unwrap_or(1)
+    fn omit(&mut self, callee: Callee, why: &'static str) {
+        for way in self.ways.iter_mut().chain([&mut self.background]) {
+            way.steps.retain(|step| step.callee != callee);
+        }
+        self.omitted.push((callee, why));
+    }
+
+    /// Whether it has any step.
+    pub fn makes_calls(&self) -> bool {
+        self.calls.len() > self.omitted.len()
+    }
 }
 
 /// # Panics

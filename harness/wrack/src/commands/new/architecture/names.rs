@@ -43,12 +43,15 @@ pub fn service(name: &str) -> String {
     }
 }
 
-/// `route` is the path's template, if the span has one.
-pub fn endpoint(span_name: &str, route: Option<&str>) -> String {
-    let mut tokens = span_name.split_whitespace().skip_while(|token| *token == "HTTP");
+/// `route` is the path's template, and `path` the path or the URL, if the span has them.
+pub fn endpoint(span_name: &str, route: Option<&str>, path: Option<&str>) -> String {
+    let mut tokens =
+        span_name.split_whitespace().skip_while(|token| token.eq_ignore_ascii_case("HTTP"));
     let first = tokens.next().unwrap_or_default();
-    let method = METHODS.iter().find(|method| first.trim_end_matches(':') == **method);
-    let target = if method.is_some() { tokens.next().unwrap_or_default() } else { first };
+    let method =
+        METHODS.iter().find(|method| first.trim_end_matches(':').eq_ignore_ascii_case(method));
+    let target =
+        if method.is_some() { route.or(tokens.next()).or(path).unwrap_or_default() } else { first };
     let target = target.split(['?', '#']).next().unwrap_or_default();
     let path = match target.split_once("://") {
         Some((_, address)) => address.find('/').map_or("", |start| &address[start..]),
@@ -59,7 +62,13 @@ pub fn endpoint(span_name: &str, route: Option<&str>) -> String {
         && path.matches('/').count() <= 2
         && segments.peek().is_some_and(|first| first.contains('.') && !first.contains('@'));
     let kept = if route == Some(path) {
-        segments.filter(|segment| is_plain(segment)).collect()
+        // `/users/{id}` must not be named like `/users`.
+        let placeholder = path.rsplit('/').next().filter(|last| last.starts_with(['{', ':', '<']));
+        let placeholder = placeholder.and_then(|it| {
+            it.split(|letter: char| !letter.is_ascii_alphabetic()).rfind(|word| !word.is_empty())
+        });
+        let plain = segments.filter(|segment| is_plain(segment));
+        plain.chain(placeholder.into_iter().flat_map(|name| ["by", name])).collect()
     } else if is_rpc {
         // `shop.Cart/AddItem` and `CartController.add` end with the method.
         Vec::from_iter(path.rsplit(['/', '.']).next().filter(|last| is_plain(last)))
@@ -110,10 +119,12 @@ mod tests {
             ("alice@example.com", "request"),
             ("", "request"),
         ] {
-            assert_eq!(endpoint(span, None), expected);
+            assert_eq!(endpoint(span, None, None), expected);
         }
         let route = "/users/{id}/orders";
-        assert_eq!(endpoint("GET /users/{id}/orders", Some(route)), "get-users-orders");
+        assert_eq!(endpoint("GET /users/{id}/orders", Some(route), None), "get-users-orders");
+        assert_eq!(endpoint("GET", Some("/users/{id}"), Some("/users/alice")), "get-users-by-id");
+        assert_eq!(endpoint("get", None, Some("/users/alice")), "get-users");
     }
 
     #[test]

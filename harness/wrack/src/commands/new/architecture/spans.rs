@@ -1,15 +1,13 @@
-//! Reads the spans of OTLP JSON and of Jaeger's JSON, as one document or one on each line.
+//! What a span means, by OpenTelemetry's semantic conventions and those of older tracers.
 
-use std::collections::BTreeMap;
+use wrack_history::digest::Digest;
 
-use serde_json::Value;
-use wrack_history::duration::MICROSECOND;
-
+use super::formats::Raw;
 use super::names;
 
 /// The systems that a draft can name. Any other value of `db.system` or `messaging.system` stays in the traces.
-const CACHES: &[&str] = &["redis", "valkey", "memcached", "hazelcast", "geode"];
-const STORES: &[&str] = &[
+pub const CACHES: &[&str] = &["redis", "valkey", "memcached", "hazelcast", "geode"];
+pub const STORES: &[&str] = &[
     "postgresql",
     "postgres",
     "mysql",
@@ -18,6 +16,7 @@ const STORES: &[&str] = &[
     "oracle",
     "sqlite",
     "mongodb",
+    "mongo",
     "cassandra",
     "dynamodb",
     "elasticsearch",
@@ -26,17 +25,22 @@ const STORES: &[&str] = &[
     "clickhouse",
     "etcd",
 ];
-const QUEUES: &[&str] =
+pub const QUEUES: &[&str] =
     &["kafka", "rabbitmq", "sqs", "sns", "pubsub", "pulsar", "nats", "activemq"];
 /// The first words of operations that change a store or a cache.
 const WRITES: &[&str] = &[
     "insert", "update", "delete", "upsert", "merge", "replace", "put", "save", "create", "set",
-    "setex", "setnx", "mset", "hset", "hmset", "del", "hdel", "incr", "incrby", "decr", "lpush",
-    "rpush", "sadd", "zadd",
+    "setex", "setnx", "mset", "hset", "hmset", "del", "hdel", "incr", "incrby", "hincrby", "decr",
+    "lpush", "rpush", "sadd", "zadd", "xadd", "index",
 ];
-const PEER: &[&str] = &["peer.service", "server.address", "net.peer.name"];
+/// Words that come before the verb of an operation.
+const PREFIXES: &[&str] = &["sql", "batch", "bulk", "pipeline", "multi"];
+const PEER: &[&str] =
+    &["peer.service", "server.address", "net.peer.name", "http.host", "peer.hostname"];
+const URL: &[&str] = &["url.full", "http.url"];
+const STATEMENT: &[&str] = &["db.query.text", "db.statement", "sql.query"];
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SpanKind {
     Internal,
     Server,
@@ -57,201 +61,146 @@ pub enum BackendKind {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Backend {
     pub kind: BackendKind,
-    pub name: &'static str,
+    pub name: String,
     /// Distinguishes parts with the same name. It comes from attributes, so it is never written.
-    identity: String,
+    pub identity: String,
+}
+
+/// An endpoint that takes requests.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Route {
+    pub name: String,
+    /// Distinguishes routes with the same name.
+    pub template: String,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SpanId {
+    pub trace: String,
+    pub span: String,
 }
 
 pub struct Span {
-    pub trace: String,
-    pub id: String,
-    /// Empty for a root.
-    pub parent: String,
+    pub id: SpanId,
+    pub parent: Option<SpanId>,
+    pub links: Vec<SpanId>,
     pub service: String,
-    /// The name of the endpoint, if the span is a request.
-    pub endpoint: String,
+    /// Its endpoint, if the span is a request.
+    pub route: Route,
     pub kind: SpanKind,
     pub start_ns: u64,
     pub end_ns: u64,
     /// What it calls or consumes, unless a child span says otherwise.
     pub backend: Backend,
+    /// The same for calls with the same statement or path, whatever their values.
+    pub operation: u64,
     pub is_write: bool,
-    /// Whether it only waits for messages.
+    /// Whether it fetches messages.
     pub is_poll: bool,
+    /// How many messages it sends or processes.
+    pub messages: usize,
 }
 
-/// A span of either format, with the text that must not reach the draft.
-struct Raw<'a> {
-    trace: &'a str,
-    id: &'a str,
-    parent: &'a str,
-    service: &'a str,
-    name: &'a str,
-    kind: SpanKind,
-    start_ns: u64,
-    end_ns: u64,
-    attributes: BTreeMap<&'a str, &'a str>,
-}
-
-/// Errors: why the text has no spans. It quotes nothing.
-pub fn read(text: &str) -> Result<Vec<Span>, String> {
-    let mut spans = Vec::new();
-    for document in serde_json::Deserializer::from_str(text).into_iter::<Value>() {
-        let document = document.map_err(|error| {
-            format!("invalid JSON in line {}, column {}", error.line(), error.column())
-        })?;
-        collect(&document, &mut spans);
-    }
-    if spans.is_empty() {
-        return Err("no spans: expected OTLP JSON with `resourceSpans`, or Jaeger's JSON with \
-                    `spans` and `processes`"
-            .into());
-    }
-    Ok(spans)
-}
-
-fn collect(document: &Value, spans: &mut Vec<Span>) {
-    // The query APIs wrap their traces.
-    let wrapped =
-        items(document).chain(["data", "result"].iter().filter_map(|key| document.get(key)));
-    wrapped.for_each(|inner| collect(inner, spans));
-    for resource in items(&document["resourceSpans"]).chain(items(&document["batches"])) {
-        let attributes = attributes(&resource["resource"]["attributes"]);
-        let service = attributes.get("service.name").copied().unwrap_or_default();
-        let scopes =
-            items(&resource["scopeSpans"]).chain(items(&resource["instrumentationLibrarySpans"]));
-        let all = scopes.flat_map(|scope| items(&scope["spans"]));
-        spans.extend(all.filter_map(|span| otlp(span, service)).map(Raw::into_span));
-    }
-    let all = items(&document["spans"]);
-    spans.extend(all.filter_map(|span| jaeger(span, &document["processes"])).map(Raw::into_span));
-}
-
-fn otlp<'a>(span: &'a Value, service: &'a str) -> Option<Raw<'a>> {
-    let kind = match whole(&span["kind"]) {
-        Some(2) => SpanKind::Server,
-        Some(3) => SpanKind::Client,
-        Some(4) => SpanKind::Producer,
-        Some(5) => SpanKind::Consumer,
-        _ => kind_named(span["kind"].as_str().unwrap_or_default()),
-    };
-    Some(Raw {
-        trace: span["traceId"].as_str()?,
-        id: span["spanId"].as_str()?,
-        parent: span["parentSpanId"].as_str().unwrap_or_default(),
-        service,
-        name: span["name"].as_str().unwrap_or_default(),
-        kind,
-        start_ns: whole(&span["startTimeUnixNano"])?,
-        end_ns: whole(&span["endTimeUnixNano"])?,
-        attributes: attributes(&span["attributes"]),
-    })
-}
-
-fn jaeger<'a>(span: &'a Value, processes: &'a Value) -> Option<Raw<'a>> {
-    let attributes = attributes(&span["tags"]);
-    let process = span["processID"].as_str().and_then(|id| processes.get(id));
-    let references = || items(&span["references"]);
-    let parent = references().find(|one| one["refType"] == "CHILD_OF").or(references().next());
-    let parent = parent.map_or(&span["parentSpanID"], |reference| &reference["spanID"]);
-    let start_ns = whole(&span["startTime"])?.checked_mul(MICROSECOND)?;
-    Some(Raw {
-        trace: span["traceID"].as_str()?,
-        id: span["spanID"].as_str()?,
-        parent: parent.as_str().unwrap_or_default(),
-        service: process.unwrap_or(&span["process"])["serviceName"].as_str().unwrap_or_default(),
-        name: span["operationName"].as_str().unwrap_or_default(),
-        kind: kind_named(attributes.get("span.kind").copied().unwrap_or_default()),
-        start_ns,
-        end_ns: start_ns.checked_add(whole(&span["duration"])?.checked_mul(MICROSECOND)?)?,
-        attributes,
-    })
-}
-
-fn kind_named(name: &str) -> SpanKind {
-    match name.to_lowercase().trim_start_matches("span_kind_") {
-        "server" => SpanKind::Server,
-        "client" => SpanKind::Client,
-        "producer" => SpanKind::Producer,
-        "consumer" => SpanKind::Consumer,
-        _ => SpanKind::Internal,
+impl From<Raw<'_>> for Span {
+    fn from(raw: Raw<'_>) -> Self {
+        let statement = raw.first(STATEMENT);
+        let operation =
+            raw.first(&["db.operation.name", "db.operation"]).or(statement).unwrap_or(raw.name);
+        let verb =
+            names::words(operation).into_iter().find(|word| !PREFIXES.contains(&word.as_str()));
+        let is_poll =
+            raw.first(&["messaging.operation.type", "messaging.operation"]) == Some("receive");
+        let kind = if is_poll { SpanKind::Consumer } else { raw.kind };
+        let template = raw.first(&["http.route"]).filter(|route| !route.is_empty());
+        let path = raw.first(&["url.path", "http.target", "http.path"]).or(raw.first(URL));
+        let batch =
+            raw.first(&["messaging.batch.message_count"]).and_then(|count| count.parse().ok());
+        let linked = if kind == SpanKind::Consumer { raw.links.len() } else { 1 };
+        let has_parent = raw.parent.contains(|digit| digit != '0') && raw.parent != raw.id.span;
+        Self {
+            parent: has_parent
+                .then(|| SpanId { trace: raw.id.trace.clone(), span: raw.parent.into() }),
+            service: names::service(raw.service),
+            route: Route {
+                name: names::endpoint(raw.name, template, path),
+                template: template.unwrap_or_default().into(),
+            },
+            kind,
+            start_ns: raw.start_ns,
+            end_ns: raw.end_ns.max(raw.start_ns),
+            backend: raw.backend(kind),
+            operation: Digest::of(&without_values(statement.or(path).unwrap_or(raw.name))),
+            is_write: verb.is_some_and(|verb| WRITES.contains(&verb.as_str())),
+            is_poll,
+            messages: batch.unwrap_or(linked).clamp(1, 10_000),
+            id: raw.id,
+            links: raw.links,
+        }
     }
 }
 
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
+/// The words of a statement or a path, without quoted text and without words that have digits.
+fn without_values(text: &str) -> Vec<String> {
+    let unquoted = Vec::from_iter(text.split('\'').step_by(2)).join(" ");
+    let mut words = names::words(&unquoted);
+    words.retain(|word| !word.contains(|letter: char| letter.is_ascii_digit()));
+    words
 }
 
-/// OTLP writes 64-bit numbers as strings, but allows both forms.
-fn whole(value: &Value) -> Option<u64> {
-    value.as_u64().or_else(|| value.as_str()?.parse().ok())
-}
-
-/// The attributes or tags whose values are text.
-fn attributes(list: &Value) -> BTreeMap<&str, &str> {
-    let pairs = items(list).filter_map(|attribute| {
-        let value = &attribute["value"];
-        Some((attribute["key"].as_str()?, value.as_str().or(value["stringValue"].as_str())?))
-    });
-    pairs.collect()
+/// The one of these systems that a text names.
+pub fn system_in(systems: &[&'static str], text: &str) -> Option<&'static str> {
+    let words = Vec::from_iter(text.split(['.', '_', '-']).map(str::to_lowercase));
+    systems.iter().copied().find(|name| words.iter().any(|word| word == name))
 }
 
 impl Raw<'_> {
-    fn into_span(self) -> Span {
-        let statements = ["db.operation.name", "db.operation", "db.query.text", "db.statement"];
-        let operation = self.first(&statements).or(self.first(&["sql.query"])).unwrap_or(self.name);
-        let verb = names::words(operation).into_iter().find(|word| word != "sql");
-        let messaging = self.first(&["messaging.operation.type", "messaging.operation"]);
-        Span {
-            trace: self.trace.into(),
-            id: self.id.into(),
-            parent: self.parent.into(),
-            service: names::service(self.service),
-            endpoint: names::endpoint(self.name, self.first(&["http.route"])),
-            kind: self.kind,
-            start_ns: self.start_ns,
-            end_ns: self.end_ns.max(self.start_ns),
-            backend: self.backend(),
-            is_write: verb.is_some_and(|verb| WRITES.contains(&verb.as_str())),
-            is_poll: messaging == Some("receive"),
-        }
-    }
-
     fn first(&self, keys: &[&str]) -> Option<&str> {
-        keys.iter().find_map(|key| self.attributes.get(key).copied())
+        keys.iter().find_map(|key| self.attributes.get(*key)).map(|text| &**text)
     }
 
-    fn backend(&self) -> Backend {
-        let known = |names: &[&'static str], text: &str| {
-            let words = Vec::from_iter(text.split(['.', '_', '-']).map(str::to_lowercase));
-            names.iter().copied().find(|name| words.iter().any(|word| word == name))
-        };
-        let identity = |keys| self.first(keys).unwrap_or_default().to_owned();
-        if matches!(self.kind, SpanKind::Producer | SpanKind::Consumer) {
-            let system = self.first(&["messaging.system"]).unwrap_or_default();
-            return Backend {
-                kind: BackendKind::Queue,
-                name: known(QUEUES, system).unwrap_or("queue"),
-                identity: identity(&["messaging.destination.name", "messaging.destination"]),
-            };
+    /// The host that a client span calls, or else whatever else tells its callee from others.
+    fn peer(&self) -> String {
+        let of_url =
+            || self.first(URL)?.split_once("://")?.1.split(['/', '?']).next()?.rsplit('@').next();
+        let host =
+            self.first(PEER).or_else(of_url).or(self.first(&["rpc.service"])).unwrap_or_default();
+        format!("{host}:{}", self.first(&["server.port", "net.peer.port"]).unwrap_or_default())
+    }
+
+    fn backend(&self, kind: SpanKind) -> Backend {
+        let backend = |kind, name: &str, identity| Backend { kind, name: name.into(), identity };
+        if matches!(kind, SpanKind::Producer | SpanKind::Consumer) {
+            let system = self.first(&["messaging.system", "peer.service"]).unwrap_or_default();
+            let destination = self.first(&[
+                "messaging.destination.name",
+                "messaging.destination",
+                "kafka.topic",
+                "message_bus.destination",
+            ]);
+            return backend(
+                BackendKind::Queue,
+                system_in(QUEUES, system).unwrap_or("queue"),
+                destination.unwrap_or_default().into(),
+            );
         }
-        let system = self.first(&["db.system.name", "db.system", "db.type"]);
-        // Some tracers record a call to a database as a client span of a service with the database's name.
-        let bare = self.service.trim_end_matches("-manual");
-        let is_named =
-            self.kind == SpanKind::Client && (CACHES.contains(&bare) || STORES.contains(&bare));
-        let Some(system) = system.or(is_named.then_some(self.service)) else {
-            return Backend {
-                kind: BackendKind::External,
-                name: "external",
-                identity: identity(PEER),
-            };
+        // Some tracers only name the database as the peer, or as the service of the client span.
+        let is_system = |name: &&str| {
+            kind == SpanKind::Client && (CACHES.contains(name) || STORES.contains(name))
         };
-        let cache = known(CACHES, system);
-        Backend {
-            kind: if cache.is_some() { BackendKind::Cache } else { BackendKind::Store },
-            name: cache.or(known(STORES, system)).unwrap_or("database"),
-            identity: identity(PEER),
+        let named = [Some(self.service.trim_end_matches("-manual")), self.first(&["peer.service"])]
+            .into_iter()
+            .flatten()
+            .find(is_system);
+        let system = self
+            .first(&["db.system.name", "db.system", "db.type"])
+            .or(named)
+            .or(self.first(STATEMENT).map(|_| ""));
+        match system.map(|system| (system_in(CACHES, system), system_in(STORES, system))) {
+            None => backend(BackendKind::External, "external", self.peer()),
+            Some((Some(cache), _)) => backend(BackendKind::Cache, cache, self.peer()),
+            Some((None, store)) => {
+                backend(BackendKind::Store, store.unwrap_or("database"), self.peer())
+            }
         }
     }
 }
