@@ -11,7 +11,9 @@ pub(crate) mod sarif;
 use std::collections::BTreeMap;
 
 use wrack_history::account::Outcome;
-use wrack_history::gate::{Case, ChangedValue, Class, Finding, Gate, Level, Problem};
+use wrack_history::gate::{
+    Case, ChangedValue, Class, Finding, Gate, ImportedValue, Level, Problem,
+};
 use wrack_plain_text::account;
 
 use crate::text;
@@ -139,7 +141,12 @@ fn sentence(case: Option<&Case>, finding: &Finding) -> String {
 /// `deploy/api.yaml:41: replicas 4 → 2`.
 fn change(ChangedValue { now, before }: &ChangedValue) -> String {
     let [before, after] = [before, &now.text].map(|text| text.as_deref().unwrap_or("unset"));
-    format!("{}:{}: {} {before} → {after}", now.file, now.line, now.name)
+    let change = match [before, after] {
+        [_, ImportedValue::PRESENT] => "added".into(),
+        [ImportedValue::PRESENT, _] => "removed".into(),
+        _ => format!("{before} → {after}"),
+    };
+    format!("{}:{}: {} {change}", now.file, now.line, now.name)
 }
 
 /// `raft/leader-isolated stale_local_read`; `gate` for findings about the whole gate.

@@ -55,11 +55,7 @@ fn lines_of_service(run: &Run, service: &ServiceUsage) -> Vec<String> {
 
 /// `killed api-2 at 12.000 s, because its liveness probe failed`.
 pub(crate) fn kills(run: &Run, first: &Kill, count: u64) -> String {
-    let reason = match first.reason {
-        KillReason::Liveness => "its liveness probe failed",
-        KillReason::Memory => "it held more than `max_requests`",
-        KillReason::Grace => "it still had work at the end of its grace period",
-    };
+    let reason = why_killed(first.reason);
     let again = match count {
         1 => String::new(),
         _ => {
@@ -71,6 +67,45 @@ pub(crate) fn kills(run: &Run, first: &Kill, count: u64) -> String {
         text::node(run, first.node),
         text::moment(first.ns)
     )
+}
+
+pub(crate) fn why_killed(reason: KillReason) -> &'static str {
+    match reason {
+        KillReason::Liveness => "its liveness probe failed",
+        KillReason::Start => "it had not started in time",
+        KillReason::Memory => "it ran out of memory, with more than `max_requests`",
+        KillReason::Grace => "it still had work at the end of its grace period",
+    }
+}
+
+/// What the platform has contributed to the overload of a node, in full sentences that each follow a space.
+pub(crate) fn limits_behind(
+    run: &Run,
+    node: wrack_history::NodeIndex,
+    overload: &Overload,
+) -> String {
+    let part = run.service_map.as_ref().and_then(|map| map.parts.get(map.part_of(node)?));
+    let Some(service) =
+        run.usage.services.iter().find(|it| part.is_some_and(|part| part.summary.name == it.name))
+    else {
+        return String::new();
+    };
+    let time = overload.from_ns..overload.from_ns + overload.total.length_ns;
+    let mut sentences = String::new();
+    if service.cpu.iter().any(|cpu| cpu.node == node && cpu.mean_per_million(&time) >= 900_000) {
+        sentences += &format!(" {} was throttled at its CPU limit.", text::node(run, node));
+    }
+    let fewest =
+        service.scaled.iter().filter(|(ns, _)| *ns < time.end).min_by_key(|(_, count)| *count);
+    if let Some((ns, count)) = fewest.filter(|(_, count)| *count < service.replicas) {
+        sentences += &format!(
+            " By {}, the autoscaler had reduced {} from {} replicas to {count}.",
+            text::moment(*ns),
+            text::label(&service.name),
+            service.replicas
+        );
+    }
+    sentences
 }
 
 /// The replica that came closest to its CPU limit.

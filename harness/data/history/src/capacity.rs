@@ -74,6 +74,8 @@ pub struct Usage {
 pub struct ServiceUsage {
     /// The name of its part.
     pub name: SmolStr,
+    /// The number of its replicas at the start.
+    pub replicas: u32,
     /// Each number of replicas that its autoscaler has wanted, with the time of that decision.
     pub scaled: Vec<(u64, u32)>,
     /// The replicas that the platform has killed.
@@ -99,6 +101,8 @@ pub struct Kill {
 pub enum KillReason {
     /// It failed its liveness probe.
     Liveness,
+    /// It did not start in time.
+    Start,
     /// It held more requests than fit into its memory.
     Memory,
     /// It still had work at the end of its grace period.

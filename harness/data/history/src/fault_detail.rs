@@ -133,6 +133,8 @@ pub enum NodeEffect {
         action: HttpAction,
     },
     LoadSurge {
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        endpoint: Option<SmolStr>,
         multiplier: i64,
         hot_share: u32,
     },

@@ -120,7 +120,9 @@ pub fn bring_in<T: Into<Opened>>(
             Ok(found) if sections.contains(&reference.as_import(&found.value)) => {}
             Ok(found) => {
                 sections.push(reference.as_import(&found.value));
-                notices.push(found.notice);
+                if !notices.contains(&found.notice) {
+                    notices.push(found.notice);
+                }
                 values.extend(found.values);
             }
             Err(mistake) => findings.report(mistake),

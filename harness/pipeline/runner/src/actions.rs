@@ -276,6 +276,31 @@ impl Evidence<'_> {
         if ended_ns < self.faults_end_ns() {
             return Ending::done(ended_ns);
         }
+        let target = self
+            .action
+            .nodes
+            .first()
+            .and_then(|name| self.scenario.nodes.iter().position(|node| node == name));
+        let services = self.record.call_graph.iter().flat_map(|graph| {
+            let is_target = move |name| {
+                graph
+                    .part(name)
+                    .zip(target)
+                    .is_some_and(|(part, node)| graph.parts[part].nodes.contains(&(node as u16)))
+            };
+            graph.services.iter().filter(move |service| is_target(&service.name))
+        });
+        let kills = services.flat_map(|service| &service.kills);
+        let kills = Vec::from_iter(kills.filter(|kill| {
+            kill.reason != wrack_history::capacity::KillReason::Grace
+                && Some(kill.ns) >= self.action.injected_ns
+        }));
+        if let [first, _, ..] = kills[..] {
+            return Ending::failed(
+                ended_ns,
+                ActionReason::Killed { reason: first.reason, count: kills.len() as u64 },
+            );
+        }
         Ending::pending(ended_ns, ActionReason::NotRestarted { nodes: self.action.nodes.clone() })
     }
 

@@ -55,7 +55,10 @@ pub const ENTRY: FaultEntry = FaultEntry { info: &INFO, profile: PROFILE, build 
 
 fn build(settings: &Settings) -> Box<dyn FaultBehaviour> {
     let multiplier = settings.integer("multiplier").expect("`multiplier` is required");
-    let effect =
-        NodeEffect::LoadSurge { multiplier, hot_share: settings.per_million("hot").unwrap_or(0) };
+    let effect = NodeEffect::LoadSurge {
+        multiplier,
+        endpoint: settings.choice("endpoint"),
+        hot_share: settings.per_million("hot").unwrap_or(0),
+    };
     Box::new(OnControl::new(SURGE, settings, effect).for_clients())
 }

@@ -300,7 +300,8 @@ fn complete(source: &Source, catalogue: &Names) -> Result<Complete, Failure> {
     for value in &mut complete.values {
         let file = source.beside(&value.file);
         let short = wrack_scenario::path_between(Path::new("."), file.path());
-        value.file = short.as_deref().unwrap_or(file.path()).display().to_string();
+        let path = short.as_deref().unwrap_or(file.path());
+        value.file = path.strip_prefix(".").unwrap_or(path).display().to_string();
     }
     Ok(complete)
 }

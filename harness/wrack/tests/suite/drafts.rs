@@ -1,5 +1,7 @@
 //! `wrack new --architecture`: the example, and drafts from traces.
 
+mod generated;
+
 use serde_json::{Value, json};
 use tempfile::tempdir;
 
@@ -61,6 +63,23 @@ fn jaeger(spans: &[Span]) -> String {
     json!({ "data": [{ "spans": spans, "processes": processes }] }).to_string()
 }
 
+/// Both sides of a call have the same id.
+fn zipkin(spans: &[Span]) -> String {
+    let id_of = |id: usize| match spans[id - 1] {
+        (parent @ 1.., _, _, "server", ..) => parent,
+        _ => id,
+    };
+    let span = |(id, (_, service, name, kind, start, end, system)): (usize, &Span)| {
+        let parent = Some(spans[id_of(id) - 1].0).filter(|parent| *parent > 0);
+        json!({
+            "traceId": "ab", "id": id_of(id).to_string(), "parentId": parent.map(|it| id_of(it).to_string()), "name": name,
+            "kind": kind.to_uppercase(), "localEndpoint": { "serviceName": service }, "timestamp": start * 1_000,
+            "duration": (end - start) * 1_000, "tags": { "server.address": PRIVATE, "db.system": system },
+        })
+    };
+    json!([Vec::from_iter((1..).zip(spans).map(span))]).to_string()
+}
+
 /// The draft of these traces, which must run.
 fn draft(traces: &str) -> String {
     let folder = tempdir().unwrap();
@@ -86,6 +105,7 @@ fn a_draft_has_the_calls_and_own_times_but_no_payload() {
     let spans = &CHECKOUT[..10];
     let text = draft(&otlp(spans));
     assert_eq!(draft(&jaeger(spans)), text);
+    assert_eq!(draft(&zipkin(spans)), text);
     // The callees work for 1 + 40 + 10 + 2 of the request's 100 ms.
     let expected = r#"time = "47ms" # guess: from a single span
 calls = [
@@ -104,7 +124,11 @@ fn a_draft_breaks_a_cycle_and_says_so() {
     let text = draft(&otlp(&CHECKOUT));
     let note = "# guess: the call to web.post-orders is omitted, because it would close a cycle";
     assert!(text.contains(note), "{text}");
-    assert!(text.contains(r#"{ write = "postgresql", share = "50%" }"#), "{text}");
+    assert!(
+        text.contains(r#"{ write = "postgresql" }"#) && text.contains(r#"share = "50%""#),
+        "{text}"
+    );
+    assert!(text.contains("# differs: mail -> web.post-orders, calls per request: 1.00 in the traces, 0.000 in this draft"), "{text}");
 }
 
 #[test]
@@ -115,4 +139,25 @@ fn a_file_without_spans_is_refused() {
         write(&folder, "traces.json", text);
         run_in(&folder, &["new", "--traces", "traces.json"]).exits(65).eprints(expected);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn traces_in_a_folder_of_compressed_files_give_the_same_draft() {
+    use std::io::Write;
+    let folder = tempdir().unwrap();
+    let text = otlp(&CHECKOUT[..10]);
+    std::fs::create_dir_all(folder.path().join("export/hour")).unwrap();
+    write(&folder, "export/notes.txt", "not a trace");
+    for (number, line) in text.lines().enumerate() {
+        let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        write!(encoder, "{{\"trace\": {line}}}").unwrap();
+        std::fs::write(
+            folder.path().join(format!("export/hour/{number}.json.gz")),
+            encoder.finish().unwrap(),
+        )
+        .unwrap();
+    }
+    run_in(&folder, &["new", "shop", "--traces", "export"]).exits(0);
+    assert_eq!(std::fs::read_to_string(folder.path().join("shop.toml")).unwrap(), draft(&text));
 }

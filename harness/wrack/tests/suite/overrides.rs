@@ -31,7 +31,7 @@ at_most = '1s'
 /// The settings of a scenario that can build on [`SHOP`].
 fn settings(text: &str) -> toml::Table {
     let names = wrack_runner::Catalogue::builtin().names();
-    let complete = bring_in_files("a.toml", text, |_, _: ImportKind| Ok(SHOP.into())).unwrap();
+    let complete = bring_in_files("a.toml", text, |_, _: ImportKind| Ok(SHOP.to_owned())).unwrap();
     let scenario = wrack_scenario::read("a.toml", &complete.text, &names)
         .unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let written = wrack_scenario::write(&scenario, &names, &Remarks::default());

@@ -103,7 +103,11 @@ impl Controller {
             autoscaler: autoscaler
                 .map(|it| AutoscalerState::new(it, wanted, first_ns(it.every_ns))),
             next_ns: (autoscaler.is_some() || is_watched(service)).then_some(LOOK_NS),
-            usage: ServiceUsage { name: part.name.clone(), ..ServiceUsage::default() },
+            usage: ServiceUsage {
+                name: part.name.clone(),
+                replicas: wanted as u32,
+                ..ServiceUsage::default()
+            },
         })
     }
 
@@ -372,9 +376,12 @@ impl Pod {
         let is_late = left_ns > 0
             && lifecycle.start_ns_max.is_some_and(|ns| start_ns.saturating_sub(left_ns) >= ns);
         let probe = lifecycle.liveness.as_ref();
-        let has_failed =
-            is_late || probe.is_some_and(|probe| !look.passes(probe, replica.liveness.get()));
-        replica.doom.take().or(has_failed.then_some(KillReason::Liveness))
+        let has_failed = probe.is_some_and(|probe| !look.passes(probe, replica.liveness.get()));
+        replica
+            .doom
+            .take()
+            .or(is_late.then_some(KillReason::Start))
+            .or(has_failed.then_some(KillReason::Liveness))
     }
 
     /// Without a readiness probe, the platform does not notice what faults do to a replica.

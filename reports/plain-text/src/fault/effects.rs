@@ -69,14 +69,17 @@ impl Wording {
                 let requests = request.as_deref().unwrap_or("requests");
                 format!("{} of {requests} {} by {nodes}", share(part), self.http_action(*action))
             }
-            NodeEffect::LoadSurge { multiplier, hot_share: 0 } => {
-                format!("{multiplier} times the load from {nodes}")
-            }
-            NodeEffect::LoadSurge { multiplier, hot_share } => {
-                format!(
-                    "{multiplier} times the load, {} of it on one key, from {nodes}",
-                    share(hot_share)
-                )
+            NodeEffect::LoadSurge { multiplier, hot_share, endpoint } => {
+                let on = endpoint
+                    .as_ref()
+                    .map(|name| format!(" on `{}`", crate::text::label(name)))
+                    .unwrap_or_default();
+                let hot = if *hot_share > 0 {
+                    format!(", {} of it on one key,", share(hot_share))
+                } else {
+                    String::new()
+                };
+                format!("{multiplier} times the load{on}{hot} from {nodes}")
             }
             NodeEffect::LyingDisk => format!("fsync is ignored on {nodes}"),
             NodeEffect::MetricDropout => format!("no metrics from {nodes}"),

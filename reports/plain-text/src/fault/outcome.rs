@@ -129,6 +129,10 @@ pub fn explanation(action: &ResolvedFault, outcome: &ActionOutcome) -> Option<St
         ActionReason::RollbackRefused { nodes } => {
             format!("{} refused to run the old version", names(nodes))
         }
+        ActionReason::Killed { reason, count } => format!(
+            "the platform killed a replica {count} times, because {}",
+            crate::capacity::why_killed(*reason)
+        ),
         ActionReason::NotRestarted { nodes } => {
             format!("the fault phase ended before {} had restarted", names(nodes))
         }

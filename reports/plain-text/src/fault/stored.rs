@@ -76,7 +76,7 @@ fn on_nodes(effect: &NodeEffect, nodes: &str) -> Option<String> {
         NodeEffect::GracefulStop { grace_ns } => {
             format!("SIGTERM, and SIGKILL after {}, for {nodes}", time(grace_ns))
         }
-        NodeEffect::LoadSurge { multiplier, hot_share: hot @ 1.. } => {
+        NodeEffect::LoadSurge { multiplier, hot_share: hot @ 1.., .. } => {
             format!(
                 "{multiplier} times the load, {} of it about one key, from {nodes}",
                 percent(hot)

@@ -258,7 +258,10 @@ fn failure(run: &Run, wait: &Wait) -> String {
             format!("{caller} had reached its limit of concurrent calls to {callee}")
         }
         WaitKind::Failed(CallError::NoReplica) => {
-            format!("{caller} had taken every replica of {callee} out of rotation")
+            format!("{caller} had no replica of {callee} left in rotation")
+        }
+        WaitKind::Failed(CallError::Timeout) => {
+            format!("the call from {caller} to {callee} timed out")
         }
         WaitKind::Failed(CallError::Deadline) => {
             format!("the deadline passed before {caller} could call {callee}")

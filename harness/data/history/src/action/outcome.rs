@@ -51,6 +51,8 @@ pub enum ActionReason {
     StillDown { nodes: Vec<SmolStr> },
     /// The fault phase ended before the restart of these nodes was over.
     NotRestarted { nodes: Vec<SmolStr> },
+    /// The new replicas of a rollout are killed before they get ready.
+    Killed { reason: crate::capacity::KillReason, count: u64 },
     /// These nodes restarted for a rollback, but refused to run the old version.
     RollbackRefused { nodes: Vec<SmolStr> },
     /// A drained node is still in charge, so the others redirect requests to it.

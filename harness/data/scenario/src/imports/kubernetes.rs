@@ -110,10 +110,13 @@ impl Binding {
         workload::translate(&objects, &mut keys);
         autoscaler::translate(&objects, &mut keys);
         istio::translate(&objects, &mut keys);
-        let name = objects.workload.place();
+        let part = self.selection.part.as_str();
+        let notice = if objects.workload.label("metadata.name") == Some(part) {
+            format!("read the manifests in {}", self.files.join(", "))
+        } else {
+            format!("{part} is {}", objects.workload.place())
+        };
         let values = reading.finish()?;
-        let stated = values.iter().filter(|value| value.text.is_some()).count();
-        let notice = format!("read {stated} values for {} from {name}", self.selection.part);
         Ok(Found { value: keys.0.into(), notice, values })
     }
 }

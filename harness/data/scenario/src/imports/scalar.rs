@@ -9,6 +9,9 @@ use crate::decimal;
 
 pub(super) const UNITS: &[&str] = &["ns", "us", "ms", "s", "m", "h", "%", "/s", "/m", "/h"];
 
+/// Even a number under such a name is a secret.
+const SECRET_ENDINGS: [&str; 6] = ["password", "passwd", "pin", "secret", "token", "api_key"];
+
 /// No choice of a scenario is longer.
 const WORD_BYTES_MAX: usize = 24;
 
@@ -18,7 +21,12 @@ const WORD_BYTES_MAX: usize = 24;
 pub(super) fn convert(key: &str, text: &str, unit: Option<&str>) -> Result<Value, &'static str> {
     let text = default_of_placeholder(text.trim());
     let name = key.rsplit('.').next().unwrap_or(key);
-    if unit.is_none() && quantity(text).is_none() && !secrets_of_variable(name, text).is_empty() {
+    let is_pin = text.len() > 3
+        && text.parse::<u128>().is_ok()
+        && SECRET_ENDINGS.iter().any(|end| name.to_lowercase().ends_with(end));
+    if quantity(text).is_none()
+        && (is_pin || unit.is_none() && !secrets_of_variable(name, text).is_empty())
+    {
         return Err("a value that Wrack may store");
     }
     let plain = plain_number(text);

@@ -26,6 +26,7 @@ const FILES: [&str; 6] = [
 
 /// Keys that the writer omits on purpose, with the keys inside them.
 const NOT_WRITTEN: &[Key] = &[
+    crate::imports::kubernetes::KUBERNETES,
     // These are resolved while the file is read.
     action::condition::ENDPOINT,
     action::condition::SERVICE,
@@ -159,6 +160,7 @@ fn readers_request_exactly_the_declared_keys() {
     read_all();
     // These are taken from the TOML document directly.
     let skipped = [comparison::SET, crate::imports::IMPORTED, form::SECRET, system::keys::COMPOSE];
+    let skipped = [&skipped[..], &[crate::imports::kubernetes::KUBERNETES]].concat();
     let mut unread = declared(Form::Table(&ROOT), &skipped);
     let mut undeclared = BTreeSet::new();
     for (table, key) in REQUESTS.take().unwrap() {

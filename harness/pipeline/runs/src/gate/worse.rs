@@ -19,7 +19,12 @@ const OF_USERS: [(&str, &str); 3] = [
 /// The imported settings that have other values than they had for the baseline.
 pub(crate) fn changes(before: &BaselineGroup, now: &Observed) -> Vec<ChangedValue> {
     let changed = now.values.iter().filter_map(|value| {
-        let before = before.values.get(&value.owner)?.get(&value.name)?;
+        let before = match before.values.get(&value.owner) {
+            Some(values) => values.get(&value.name)?,
+            // An object that was added, unless the baseline is too old to know any.
+            None if !before.values.is_empty() => &None,
+            None => return None,
+        };
         (*before != value.text).then(|| ChangedValue { now: value.clone(), before: before.clone() })
     });
     changed.collect()
@@ -62,6 +67,12 @@ pub fn slos(name: &str, before: &BaselineGroup, now: &Observed) -> Vec<Override>
 fn target(before: Measured, now: u64, is_error_share: bool) -> Option<String> {
     let is_worse = if before.higher_is_better { now < before.number } else { now > before.number };
     let limit = before.number.midpoint(before.number.midpoint(now));
+    let rounded = limit / 1_000 * 1_000;
+    let limit = if before.unit == Unit::PerMillion && before.number.abs_diff(now) > 10_000 {
+        rounded
+    } else {
+        limit
+    };
     let key = if before.higher_is_better || is_error_share { "at_least" } else { "at_most" };
     let text = match before.unit {
         Unit::PerMillion if is_error_share => format!("\"{}\"", percent(1_000_000 - limit as u32)),

@@ -171,14 +171,16 @@ pub(super) fn container<'a>(
         .key(DEFAULT_CONTAINER)
         .node
         .and_then(Node::text);
-    let with_ports =
-        Vec::from_iter(all.iter().filter(|container| container.key("ports").node.is_some()));
-    let found = match (wanted, &all[..], &with_ports[..]) {
-        (Some(_), ..) => named(wanted),
-        (None, [only], _) => Some(only),
-        (None, _, ports) => named(marked)
+    let only_with =
+        |key: &str| match Vec::from_iter(all.iter().filter(|it| it.key(key).node.is_some()))[..] {
+            [only] => Some(only),
+            _ => None,
+        };
+    let found = match wanted {
+        Some(_) => named(wanted),
+        None => named(marked)
             .or_else(|| named(workload.label("metadata.name")))
-            .or(ports.first().copied().filter(|_| ports.len() == 1)),
+            .or_else(|| ["name", "readinessProbe", "ports"].into_iter().find_map(only_with)),
     };
     found.cloned().ok_or_else(|| {
         let names = Vec::from_iter(all.iter().filter_map(|container| container.label("name")));

@@ -92,7 +92,7 @@ fn probes(container: &Field<'_>, keys: &mut Keys) {
             continue;
         }
         // Without `after`, probes wait until the replica has started, as they do for a startup probe.
-        keys.set_some(&key("after"), Some(seconds(delay(&probe))).filter(|_| startup.is_none()));
+        keys.set_some(&key("after"), startup.is_none().then_some(seconds(delay(&probe))));
         keys.set(&key("every"), seconds(period(&probe)));
         keys.set(&key("timeout"), seconds(probe.key("timeoutSeconds").positive().unwrap_or(1)));
         keys.set(&key("failures"), failures(&probe));

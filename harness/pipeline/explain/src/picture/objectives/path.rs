@@ -380,8 +380,12 @@ fn summarise(run: &Run, waterfall: &Waterfall, good: &[Waterfall]) -> PathSummar
     let failure = failures()
         .rfind(|wait| wait.kind != WaitKind::Redirected)
         .or_else(|| failures().next_back());
+    // A long wait explains a timeout. Without one, the timeout itself is too short.
+    let has_long_wait =
+        run.call_graph.is_none() || waits.first().is_some_and(|spent| 3 * spent.ns >= length_ns);
     let refusal = failure.filter(|failure| {
-        failure.kind != WaitKind::Failed(CallError::Timeout) && (!is_served || has_backed_off)
+        !(has_long_wait && failure.kind == WaitKind::Failed(CallError::Timeout))
+            && (!is_served || has_backed_off)
     });
     if refusal.is_some() {
         waits.retain(|spent| {

@@ -178,7 +178,9 @@ fn latency(
     let drafted = range(drafted, quantile);
     // A quantile at a gap between two kinds of requests falls on either side by chance.
     let differs = drafted.is_none_or(|[low_ns, _, high_ns]| {
-        let distance_ns = traced_ns.abs_diff(traced_ns.clamp(low_ns, high_ns));
+        // So does the median of an even number of spans.
+        let next_ns = at_quantile(traced, (quantile * 1e6) as u32 + 1).unwrap_or(traced_ns);
+        let distance_ns = low_ns.saturating_sub(next_ns).max(traced_ns.saturating_sub(high_ns));
         distance_ns > RESOLUTION_NS && distance_ns as f64 > TOLERANCE * traced_ns as f64
     });
     Row {

@@ -100,8 +100,12 @@ fn jaeger<'a>(span: &'a Value, processes: &'a Value) -> Option<Raw<'a>> {
 
 /// Version 2 of Zipkin's format.
 fn zipkin(span: &Value) -> Option<Raw<'_>> {
+    let kind = kind_named(text(&span["kind"]));
+    // A call without a duration never ended. Some tracers record a browser's redirects in this way.
+    let is_instant =
+        matches!(kind, SpanKind::Producer | SpanKind::Consumer).then_some(Value::from(0));
     let [start_ns, end_ns] =
-        times(&span["timestamp"], span.get("duration").unwrap_or(&Value::from(0)))?;
+        times(&span["timestamp"], span.get("duration").or(is_instant.as_ref())?)?;
     let tags = span["tags"].as_object().into_iter().flatten();
     let mut attributes =
         Attributes::from_iter(tags.filter_map(|(key, value)| Some((key.as_str(), scalar(value)?))));
@@ -114,7 +118,7 @@ fn zipkin(span: &Value) -> Option<Raw<'_>> {
         links: Vec::new(),
         service: text(&span["localEndpoint"]["serviceName"]),
         name: text(&span["name"]),
-        kind: kind_named(text(&span["kind"])),
+        kind,
         start_ns,
         end_ns,
         attributes,

@@ -65,6 +65,14 @@ impl Graph {
                 endpoint.from_users = endpoint.own_ns.len();
             }
         }
+        // Consumers can also be all that was traced, and feed each other.
+        if graph.traces() == 0 {
+            let consumers = graph
+                .endpoints
+                .iter_mut()
+                .filter(|(id, _)| matches!(id.trigger, Trigger::Event(_)));
+            consumers.take(1).for_each(|(_, endpoint)| endpoint.from_users = endpoint.own_ns.len());
+        }
         // Starting where users do, a cycle loses the call that leads back.
         let mut ids = Vec::from_iter(graph.endpoints.keys().cloned());
         ids.sort_by_key(|id| std::cmp::Reverse(graph.endpoints[id].from_users));

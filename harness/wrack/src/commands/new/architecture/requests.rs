@@ -173,6 +173,11 @@ impl<'a> Traces<'a> {
         let takes_requests = matches!(endpoint.trigger, Trigger::Request(_));
         let below =
             self.tree.below(entry, |span| self.is_request(span) || self.callee(span).is_some());
+        // A consumer's own span can end before its work does.
+        let local = below.iter().filter(|span| {
+            !takes_requests && span.service == entry.service && !self.is_request(span)
+        });
+        let entry_ns = local.map(|span| span.end_ns).fold(entry.end_ns, u64::max) - entry.start_ns;
         let spans = below
             .into_iter()
             .filter_map(|span| Some((span, self.timer_of(span, entry), self.callee(span)?)));
@@ -210,7 +215,7 @@ impl<'a> Traces<'a> {
         // The spans above a user's request belong to a browser or a load generator.
         let is_from_user =
             takes_requests && !self.tree.ancestors(entry).any(|above| self.is_request(above));
-        Request { endpoint, is_from_user, duration_ns: duration_ns(entry), calls }
+        Request { endpoint, is_from_user, duration_ns: entry_ns, calls }
     }
 
     /// The span that times a call: the client's span if it has only this callee, because it has the caller's clock.

@@ -19,6 +19,7 @@ impl Tree {
         // Exports that overlap contain a span twice.
         spans.sort_by(|one, other| one.id.cmp(&other.id));
         spans.dedup_by(|one, other| one.id == other.id);
+        cut_follow_ups(&mut spans);
         let by_id = (0..).zip(&spans).map(|(position, span)| (span.id.clone(), position)).collect();
         let mut by_parent = BTreeMap::<_, Vec<_>>::new();
         for (position, span) in spans.iter().enumerate() {
@@ -83,6 +84,25 @@ fn separate_shared_ids(spans: &mut [Span]) {
             && receivers.contains(&parent)
         {
             span.parent = Some(parent);
+        }
+    }
+}
+
+/// A browser's next request can continue the trace of the last one. It becomes a root. `spans` are sorted by their ids.
+fn cut_follow_ups(spans: &mut [Span]) {
+    for position in 0..spans.len() {
+        let span = &spans[position];
+        let parent = span
+            .parent
+            .as_ref()
+            .and_then(|id| spans.binary_search_by(|other| other.id.cmp(id)).ok());
+        let follows = |parent: &Span| {
+            parent.kind == SpanKind::Server
+                && parent.service == span.service
+                && parent.end_ns < span.start_ns
+        };
+        if span.kind == SpanKind::Server && parent.is_some_and(|parent| follows(&spans[parent])) {
+            spans[position].parent = None;
         }
     }
 }

@@ -109,6 +109,11 @@ impl Miss<'_> {
     pub(super) fn backlog(&self) -> Option<Mechanism> {
         self.facts.iter().find(|record| matches!(record.fact, Fact::Queued { .. }))?;
         let events = || self.harm.bad.iter().chain(&self.harm.good);
+        // If the SLO's first event is already late, the backlog began with events that are not counted here.
+        let first_ns = events().map(|event| event.from_ns).min()?;
+        if self.harm.bad.iter().any(|event| event.from_ns == first_ns) && first_ns > SECOND {
+            return None;
+        }
         let mut ends = Vec::from_iter(events().map(|event| event.to_ns));
         let mut starts = Vec::from_iter(events().map(|event| event.from_ns));
         ends.sort_unstable();
