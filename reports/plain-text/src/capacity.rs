@@ -27,7 +27,7 @@ pub fn lines(run: &Run) -> Vec<String> {
         let of_platform =
             run.usage.services.iter().flat_map(|service| lines_of_service(run, service));
         return of_platform
-            .chain(busiest_cpu(run))
+            .chain(busiest_cpu(run, 0))
             .chain(lines_of_parts(run, map, &nodes))
             .collect();
     }
@@ -78,8 +78,8 @@ pub(crate) fn why_killed(reason: KillReason) -> &'static str {
     }
 }
 
-/// What the platform has contributed to the overload of a node, in full sentences that each follow a space.
-pub(crate) fn limits_behind(
+/// How an autoscaler has contributed to the overload of a node: a sentence after a space, or nothing.
+pub(crate) fn scaling_behind(
     run: &Run,
     node: wrack_history::NodeIndex,
     overload: &Overload,
@@ -90,28 +90,27 @@ pub(crate) fn limits_behind(
     else {
         return String::new();
     };
-    let time = overload.from_ns..overload.from_ns + overload.total.length_ns;
-    let mut sentences = String::new();
-    if service.cpu.iter().any(|cpu| cpu.node == node && cpu.mean_per_million(&time) >= 900_000) {
-        sentences += &format!(" {} was throttled at its CPU limit.", text::node(run, node));
-    }
-    let fewest =
-        service.scaled.iter().filter(|(ns, _)| *ns < time.end).min_by_key(|(_, count)| *count);
-    if let Some((ns, count)) = fewest.filter(|(_, count)| *count < service.replicas) {
-        sentences += &format!(
-            " By {}, the autoscaler had reduced {} from {} replicas to {count}.",
-            text::moment(*ns),
-            text::label(&service.name),
-            service.replicas
-        );
-    }
-    sentences
+    let fewest = service
+        .scaled
+        .iter()
+        .filter(|(ns, _)| *ns < overload.to_ns())
+        .min_by_key(|(_, count)| *count);
+    let Some((ns, count)) = fewest.filter(|(_, count)| *count < service.replicas) else {
+        return String::new();
+    };
+    format!(
+        " By {}, the autoscaler had reduced {} from {} replicas to {count}.",
+        text::moment(*ns),
+        text::label(&service.name),
+        service.replicas
+    )
 }
 
-/// The replica that came closest to its CPU limit.
-fn busiest_cpu(run: &Run) -> Option<String> {
+/// The replica that came closest to its CPU limit, if it used at least this share of it.
+pub(crate) fn busiest_cpu(run: &Run, least_per_million: u32) -> Option<String> {
     let load = 0..run.phases.quiet_end_ns;
     let all = run.usage.services.iter().flat_map(|service| &service.cpu);
+    let all = all.filter(|cpu| cpu.mean_per_million(&load) >= least_per_million);
     let busiest = all.max_by_key(|cpu| cpu.mean_per_million(&load))?;
     let percent = f64::from(busiest.mean_per_million(&load)) / 10_000.0;
     let throttled = match busiest.throttled {

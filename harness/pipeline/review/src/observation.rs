@@ -194,6 +194,12 @@ impl Observation {
         100 * self.attempts(part) / self.distinct_calls(part).max(1)
     }
 
+    /// The caller whose attempts multiply its calls to a part the most.
+    pub(crate) fn most_retrying(&self, part: &str) -> Option<&str> {
+        let per_hundred = |calls: &&Calls| 100 * calls.attempts / calls.distinct.max(1);
+        self.calls_to(part).max_by_key(per_hundred).map(|calls| calls.caller.as_str())
+    }
+
     fn calls_to(&self, part: &str) -> impl Iterator<Item = &Calls> {
         self.calls.iter().filter(move |calls| calls.callee == part)
     }

@@ -1,6 +1,7 @@
 //! Writes the scenario that repeats a finding, and that fails for as long as the finding is there.
 
 use toml::{Table, Value};
+use wrack_architecture::PartKind;
 use wrack_history::duration::{SECOND, format};
 use wrack_history::setting::percent;
 use wrack_reports::review::{Finding, Harm, Symptom, Weakness};
@@ -83,7 +84,7 @@ impl Reviewer<'_> {
 fn slo(rules: Rules<'_>, weakness: &Weakness, symptom: &Symptom) -> Option<(Table, Timing)> {
     let seen = &rules.results[&symptom.failure];
     let mut timing = rules.timing;
-    let (metric, part, time, limit) = match symptom.harm {
+    let (metric, place, time, limit) = match symptom.harm {
         Harm::Violations(_) => return None,
         Harm::Requests(_) | Harm::Outage { .. } => return of_requests(rules, weakness, symptom),
         Harm::Attempts(_) => {
@@ -91,16 +92,26 @@ fn slo(rules: Rules<'_>, weakness: &Weakness, symptom: &Symptom) -> Option<(Tabl
             let rate = seen.distinct_calls(part) * 1_000 * SECOND / timing.failure_ns();
             timing =
                 Timing::new(sampling_ns(rules, rate).max(timing.failure_ns()), timing.failure_ns());
-            ("retry-amplification", part, timing.whole(), (STORM_PER_HUNDRED as i64).into())
+            // An SLO cannot measure a queue as a whole, because consumers call it too.
+            let place = match rules.subject.part(part).kind {
+                PartKind::Queue(_) => ("call", format!("{} -> {part}", seen.most_retrying(part)?)),
+                _ => ("service", part.to_string()),
+            };
+            ("retry-amplification", place, timing.whole(), (STORM_PER_HUNDRED as i64).into())
         }
         Harm::Backlog(longest) => {
             let (part, _) = seen.backlogs.iter().find(|(_, backlog)| **backlog == longest)?;
-            ("utilisation", part, timing.late(), percent(SATURATED_PER_MILLION).into())
+            (
+                "utilisation",
+                ("service", part.to_string()),
+                timing.late(),
+                percent(SATURATED_PER_MILLION).into(),
+            )
         }
     };
     let keys = [
         ("metric", metric.into()),
-        ("service", part.as_str().into()),
+        (place.0, place.1.into()),
         ("during", format!("{}..{}", format(time.start), format(time.end)).into()),
         ("at_most", limit),
     ];

@@ -78,7 +78,7 @@ pub fn gate(designs: &Catalogue, options: &cli::Gate) -> Result<Exit, Failure> {
     let known = Known { policy: &policy, baseline: baseline.as_ref(), seeds, today, revision };
     let mut gate = decide(&known, &observed);
     if let Some(baseline) = &baseline {
-        job.explain_metrics(&mut gate, baseline, &observed, &scenarios)?;
+        job.explain_metrics(&mut gate, baseline, &observed, (designs, &scenarios))?;
     }
     baseline::offer_renewal(&mut gate, options, baseline.as_ref());
     // A sweep stores only some of its runs.

@@ -188,7 +188,7 @@ fn sentence(run: &Run, slo: &Slo, mechanism: &Mechanism, is_first: bool) -> Opti
         Mechanism::Overloaded { node, overload, others } => {
             let usage = run.usage.busiest().into_iter().find(|usage| usage.node == *node);
             let all_shed = usage.map_or(overload.total.shed, |usage| usage.total.shed);
-            overloaded(&name(node), overload, all_shed, *others) + &crate::capacity::limits_behind(run, *node, overload)
+            overloaded(&name(node), overload, all_shed, *others) + &crate::capacity::scaling_behind(run, *node, overload)
         }
         Mechanism::Retries { requests, attempts, receiver } => {
             let factor = *attempts as f64 / *requests as f64;

@@ -2,15 +2,17 @@
 //!
 //! Its worst seed runs again, with an SLO that asks for the baseline's value.
 
+use std::path::PathBuf;
+
 use wrack_history::gate::{self, Class, Finding, Gate, Level};
 use wrack_plain_text::objective;
-use wrack_runner::{Case, result};
+use wrack_runner::{Case, Catalogue, result};
 use wrack_runs::gate::{Baseline, BaselineGroup, Observed, worse};
-use wrack_scenario::with_overrides;
+use wrack_scenario::{Scenario, with_overrides};
 
 use super::Job;
 use super::parts::Placed;
-use crate::commands::work;
+use crate::commands::{files, work};
 use crate::exit::Failure;
 use crate::results;
 
@@ -20,31 +22,32 @@ impl Job<'_> {
         gate: &mut Gate,
         baseline: &Baseline,
         observed: &[Observed],
-        placed: &[Placed],
+        (designs, placed): (&Catalogue, &[Placed]),
     ) -> Result<(), Failure> {
         for (gate::Case { scenario: name, variant, findings, .. }, now) in
             gate.cases.iter_mut().zip(observed)
         {
-            let Some(finding) = findings
+            let Some((finding, before)) = findings
                 .iter_mut()
                 .find(|it| it.class == Class::Metric && it.level == Level::Regression)
+                .zip(baseline.group(name, variant))
             else {
                 continue;
             };
-            let mut all = placed.iter().flat_map(|(designs, scenarios)| {
-                scenarios.iter().map(move |scenario| (designs, scenario))
-            });
-            let Some(((designs, scenario), before)) =
-                all.find(|(_, it)| it.name == *name).zip(baseline.group(name, variant))
-            else {
+            let swept = swept_scenario(now, designs);
+            let mut all = placed
+                .iter()
+                .flat_map(|(designs, scenarios)| scenarios.iter().map(move |it| (designs, it)))
+                .chain(swept.as_ref().map(|it| (designs, it)));
+            let Some((designs, scenario)) = all.find(|(_, it)| it.name == *name) else {
                 continue;
             };
             let Some(variant) = scenario.variants.iter().find(|it| it.variant == *variant) else {
                 continue;
             };
             let case = Case { scenario, design: designs.of(scenario), variant };
-            let seed =
-                scenario.seeds(self.seeds()).start + worse::worst_seed(&finding.name, before, now);
+            let seeds = self.swept_seeds.clone().unwrap_or_else(|| self.seeds());
+            let seed = scenario.seeds(seeds).start + worse::worst_seed(&finding.name, before, now);
             finding.replay = Some(result::command(case, Some(&scenario.whole_seed(seed))));
             if !case.design.abilities.is_costly {
                 self.add_cause(finding, (case, seed), before, now, &designs.names())?;
@@ -84,4 +87,14 @@ impl Job<'_> {
         }
         Ok(())
     }
+}
+
+/// The scenario of a group from a stored sweep, if its file is on this machine and says what the sweep ran.
+fn swept_scenario(group: &Observed, designs: &Catalogue) -> Option<Scenario> {
+    let path = PathBuf::from(&group.path);
+    if !group.is_stored || !(path.is_file() || group.is_built_in) {
+        return None;
+    }
+    let all = files::scenarios(&[path], &designs.names()).ok()?;
+    all.into_iter().find(|it| it.hash == group.scenario_hash && it.system().is_none())
 }

@@ -7,6 +7,7 @@ use wrack_sim::chance::{Purpose, Stream};
 use crate::program::{run_in, write};
 
 const MILLISECOND: u64 = 1_000_000;
+const APPLICATIONS: u64 = 8;
 const SERVICES: usize = 5;
 const TRACES: usize = 300;
 
@@ -187,9 +188,8 @@ impl Tracer<'_> {
 #[test]
 #[ignore = "slow"]
 fn the_draft_of_a_random_application_matches_its_traces() {
-    let seeds = std::env::var("WRACK_DRAFTS").map_or(6, |count| count.parse().unwrap());
     let mut failures = Vec::new();
-    for seed in 0..seeds {
+    for seed in 0..APPLICATIONS {
         let mut random = Stream::new(seed, Purpose::Swarm, 0, 0);
         let services = Vec::from_iter((0..SERVICES).map(|position| service(&mut random, position)));
         let mut tracer =

@@ -29,9 +29,10 @@ impl Calls<'_> {
         let level = fields.choice(ISOLATION);
         let position = Isolation::NAMES.iter().position(|name| level.as_deref() == Some(name));
         let isolation = Isolation::ALL[position.unwrap_or(0)];
-        for key in [policy::ATTEMPTS, policy::HEDGE, BACKOFF, BACKOFF_MAX, JITTER] {
+        let parameters = [policy::ATTEMPTS, policy::HEDGE, BACKOFF, BACKOFF_MAX, JITTER];
+        for name in parameters.map(|key| key.name).into_iter().chain([policy::RETRY_ON.name]) {
             fields.refuse(
-                key.name,
+                name,
                 "does not apply to a transaction, which only `conflict_retries` repeats",
             );
         }

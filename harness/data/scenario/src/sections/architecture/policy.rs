@@ -35,7 +35,7 @@ const TOTAL_TIMEOUT: Key = Key::optional(
     Form::AnyOf(&[form::DURATION, Form::Choice(&[NONE])]),
     "How long all attempts at a call can take together. Default: `none`.",
 );
-const RETRY_ON: Key = Key::optional(
+pub(super) const RETRY_ON: Key = Key::optional(
     "retry_on",
     Form::List(&Form::Choice(&RetryReason::NAMES)),
     "The failures that are retried. Default: all.",
@@ -430,10 +430,12 @@ pub(super) fn refuse_unused_keys(fields: &mut Fields, callee: PartType) {
             fields.refuse_ineffective(IDEMPOTENCY_KEY.name, why);
         }
         PartType::Queue | PartType::External => {
-            fields.refuse_ineffective(
-                POLICY.name,
-                "picks a replica, but this callee has only one node",
-            );
+            for key in [POLICY, PREFER_LOCAL] {
+                fields.refuse_ineffective(
+                    key.name,
+                    "picks a replica, but this callee has only one node",
+                );
+            }
         }
         _ => {}
     }

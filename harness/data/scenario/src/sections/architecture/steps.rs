@@ -293,7 +293,7 @@ impl Calls<'_> {
         endpoint: &str,
     ) -> Option<Action> {
         if key == INVALIDATE.name && self.is_local_cache(item) {
-            for key in [OPTIONAL, FAN_OUT, REPEAT] {
+            for key in [OPTIONAL, BACKGROUND, FAN_OUT, REPEAT] {
                 fields.refuse(
                     key.name,
                     "does not apply to an invalidation in the replica's own memory",

@@ -7,7 +7,7 @@ use super::spans::{Backend, BackendKind, Route, Span, SpanKind};
 use super::tree::Tree;
 
 /// Operations of one backend are told apart if their usual times differ by about this factor.
-const SPEED_FACTOR: u64 = 4;
+const SPEED_FACTOR: u64 = 2;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EndpointId {
