@@ -157,6 +157,7 @@ def plays_a_day(
     press(browser, "Forward 5 s")
     await_text(other, "#history", "done")
     press(browser, "Reveal the answer")
+    press(browser, "Yes")
     await_text(browser, "#facilitation", "The host of owner-1 died")
     press(browser, "Show the answer to the team")
     await_text(other, "#reveal", "The host of owner-1 died")

@@ -5,6 +5,7 @@
 mod clients;
 pub(crate) mod csv;
 pub(crate) mod grafana;
+pub(crate) mod markdown;
 mod messages;
 pub(crate) mod metric;
 pub(crate) mod openmetrics;

@@ -5,6 +5,8 @@
 //! The markup includes every value as text, which `scripts/readout.js` shows under the pointer.
 
 pub(crate) mod axis;
+#[cfg(feature = "chart-files")]
+mod file;
 pub(crate) mod lanes;
 pub(crate) mod ranges;
 pub(crate) mod scale;
@@ -13,12 +15,14 @@ pub(crate) mod series;
 use std::fmt;
 
 use askama::Template;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use axis::{Axis, Percent};
 use lanes::DrawnLane;
 use scale::{Quantity, Scale};
 use series::Readings;
 
+const IN_LINKS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
 /// The width and the usual height of the coordinate system of paths.
 const SIZE: u32 = 1_000;
 /// A growing scale magnifies the bottom of the plot at first, so it needs finer coordinates.
@@ -40,6 +44,42 @@ pub(crate) struct Graph {
     columns: Vec<Column>,
     lanes: Vec<DrawnLane>,
     legend: Vec<Key>,
+    /// The lines again, for [a file](ChartFile).
+    strokes: Vec<Stroke>,
+}
+
+/// A line through positions on the axis and values.
+#[cfg_attr(
+    not(feature = "chart-files"),
+    expect(dead_code, reason = "only files are drawn from it")
+)]
+struct Stroke {
+    /// Its entry in the legend; empty if it has none.
+    name: String,
+    /// The number of its colour; `None` for a target.
+    pen: Option<usize>,
+    /// The parts between its gaps.
+    pieces: Vec<Vec<(u64, i64)>>,
+}
+
+/// A chart that a Markdown page includes.
+pub struct ChartFile {
+    /// The name of its files, without an extension.
+    pub name: String,
+    pub(crate) title: String,
+    #[cfg_attr(
+        not(feature = "chart-files"),
+        expect(dead_code, reason = "only files are drawn from it")
+    )]
+    pub(crate) graph: Graph,
+}
+
+impl ChartFile {
+    /// The line that includes its PNG file, which every Markdown viewer can show.
+    pub(crate) fn markdown(&self) -> String {
+        let link = utf8_percent_encode(&self.name, IN_LINKS);
+        format!("![{}]({link}.png)", crate::plain::markdown(&self.title))
+    }
 }
 
 struct Path {
@@ -93,6 +133,7 @@ impl Graph {
             columns: Vec::new(),
             lanes: Vec::new(),
             legend: Vec::new(),
+            strokes: Vec::new(),
         }
     }
 
@@ -113,6 +154,7 @@ impl Graph {
     pub(crate) fn limit(&mut self, value: i64, name: String) {
         self.limit = Some(value);
         self.path("by-limit", format!("M0-{}H{SIZE}", self.y(value)));
+        self.stroke(&name, None, vec![vec![(0, value), (self.axis.end, value)]]);
         self.key(Swatch::Line, "by-limit", name);
     }
 
@@ -141,6 +183,10 @@ impl Graph {
         if !commands.is_empty() {
             self.paths.push(Path { class: class.into(), commands });
         }
+    }
+
+    fn stroke(&mut self, name: &str, pen: Option<usize>, pieces: Vec<Vec<(u64, i64)>>) {
+        self.strokes.push(Stroke { name: name.into(), pen, pieces });
     }
 
     fn is_played(&self) -> bool {

@@ -42,7 +42,7 @@ use wrack_history::Run;
 use wrack_history::check::Check;
 
 use crate::headline::Headline;
-use crate::plot::{blast, latency, throughput};
+use crate::plot::{blast, latency};
 use crate::{summary, text};
 use charts::Charts;
 use context::RunContext;
@@ -58,21 +58,22 @@ pub(crate) fn page(run: &Run, baseline: Option<&Run>) -> String {
 /// runs can share a page.
 pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
     let context = RunContext::of(run, prefix);
-    // The timeline tells of anomalies. Without one, the objectives say more.
-    let (second, third) = match run.anomalies().next() {
-        Some(_) => (timeline::panel(&context), objectives::panel(&context)),
-        None => (objectives::panel(&context), timeline::panel(&context)),
+    // Without an anomaly, the timeline shows little more than that the nodes were up.
+    let (open_timeline, folded_timeline) = match run.anomalies().next() {
+        Some(_) => (timeline::panel(&context), None),
+        None => (None, timeline::panel(&context)),
     };
     let open = [
         Some(banner::of_run(&context)),
-        second,
-        third,
+        open_timeline,
+        objectives::panel(&context),
         Some(impact::panel(&context)),
         capacity::panel(&context),
         Some(promises::panel(&context)),
     ];
     let folded = [
         baseline::panel(&context, baseline),
+        folded_timeline,
         anomalies::panel(&context),
         causes::panel(&context),
         running::trail(&context),
@@ -85,7 +86,7 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
         running::answers(&context),
         Some(faults::panel(&context)),
         blast_radius(&context),
-        over_time(&context),
+        latency_over_time(&context),
         functions::panel(&context),
         copies::of_nodes(&context),
         copies::panel(&context),
@@ -117,7 +118,7 @@ pub fn check_page(check: &Check) -> String {
     let folded = [
         anomalies::panel(&context),
         checked::faults(check),
-        over_time(&context).filter(|_| context.timed),
+        latency_over_time(&context).filter(|_| context.timed),
         functions::panel(&context),
         keys::panel(&context),
         Some(keys::meaning(check)),
@@ -153,11 +154,10 @@ fn blast_radius(context: &RunContext<'_>) -> Option<Panel> {
     context.charts("blast-radius", "Blast radius", Audience::Executive, lead, [chart])
 }
 
-fn over_time(context: &RunContext<'_>) -> Option<Panel> {
-    let canvas = context.canvas();
-    let charts =
-        [latency::chart(&canvas, &context.bins), throughput::chart(&canvas, &context.bins)];
-    context.charts("over-time", "Latency and throughput", Audience::OnCall, "", charts)
+/// The first screen has the requests per second.
+fn latency_over_time(context: &RunContext<'_>) -> Option<Panel> {
+    let chart = latency::chart(&context.canvas(), &context.bins);
+    context.charts("over-time", "Latency", Audience::OnCall, "", [chart])
 }
 
 /// `raft/leader-isolated, stale_local_read, seed 0`.

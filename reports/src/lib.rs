@@ -37,6 +37,7 @@ use wrack_plain_text::{cause, fact, headline, summary, text};
 pub use check::text as check_human;
 pub use export::csv::table as csv;
 pub use export::grafana::dashboard as grafana;
+pub use export::markdown::{Illustrated, of_comparison as comparison_markdown, of_run as markdown};
 pub use export::openmetrics::text as openmetrics;
 #[cfg(feature = "openslo")]
 pub use export::openslo::documents as openslo;
@@ -56,6 +57,7 @@ pub use gate::index::of as gate_index;
 pub use gate::junit::xml as gate_junit;
 pub use gate::markdown::page as gate_markdown;
 pub use gate::sarif::json as gate_sarif;
+pub use graph::ChartFile;
 pub use html::check_page as check_html;
 pub use html::frame::Stylesheet;
 pub use html::sweep::page as sweep_html;

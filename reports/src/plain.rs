@@ -67,6 +67,12 @@ pub(crate) fn markdown(text: &str) -> String {
     visible(text).chars().map(one).collect()
 }
 
+/// Markdown for a text in which a pair of backticks encloses code.
+pub(crate) fn markdown_prose(text: &str) -> String {
+    let pieces = text.split('`').zip([markdown, markdown_code].into_iter().cycle());
+    pieces.map(|(piece, escape)| escape(piece)).collect()
+}
+
 /// Inline code for a table cell of Markdown. A pipe would end the cell.
 pub(crate) fn markdown_code(text: &str) -> String {
     let text = visible(text).replace('`', "'").replace('|', "\\|").replace(['\n', '\r'], " ");

@@ -74,6 +74,16 @@ pub struct Requests {
 pub struct MatrixRow {
     pub failure: Failure,
     pub cells: Vec<MatrixCell>,
+    #[serde(skip)]
+    pub course: Course,
+}
+
+/// How an experiment went, for its chart.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Course {
+    pub failure_ns: std::ops::Range<u64>,
+    /// For each second, the share of the requests that failed or were slow; `None` if there were none.
+    pub bad_per_million: Vec<Option<u32>>,
 }
 
 #[derive(Clone, Debug, Serialize)]

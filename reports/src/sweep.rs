@@ -170,6 +170,8 @@ pub struct SweepExample {
     pub other_seed: Option<Seed>,
     /// The anomaly in words.
     pub anomaly: String,
+    /// When it became visible, if that is known.
+    pub at_ns: Option<u64>,
     /// The cause, unless the sweep ended before it was known.
     pub cause: Option<CauseAccount>,
     /// The folder of the result, relative to that of the sweep.

@@ -32,6 +32,8 @@ use crate::Refusal;
 use crate::protocol::{Command, Request, Response};
 use crate::stage::Fit;
 
+/// The name with which the facilitator signs entries.
+const FACILITATOR: &str = "facilitator";
 const ITEMS_MAX: usize = 200;
 const TEXT_CHARS_MAX: usize = 2_000;
 const NAME_CHARS_MAX: usize = 40;
@@ -161,7 +163,7 @@ impl Day {
     /// Carries out a request of the team or the facilitator at this real time, in milliseconds since 1970.
     pub fn answer(&mut self, role: Role, request: Request, real_ms: u64) -> Response {
         let name = match role {
-            Role::Facilitator => "facilitator".into(),
+            Role::Facilitator => FACILITATOR.into(),
             _ => text::clip(request.player.as_deref().unwrap_or_default().trim(), NAME_CHARS_MAX),
         };
         let sender = Sender { role, name: &name, real_ms, mode: self.mode };

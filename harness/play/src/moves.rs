@@ -118,10 +118,14 @@ impl Move {
             Self::StepClock { node } => {
                 (Kind::Fault(FaultKind::ClockStep), target_and(node, "offset", "+5s".into()))
             }
-            Self::CutLink { ends } => (
-                Kind::Fault(FaultKind::Partition),
-                key("groups", Value::Array(ends.iter().map(side).collect())),
-            ),
+            Self::CutLink { ends } => {
+                let mut keys = key("groups", Value::Array(ends.iter().map(side).collect()));
+                // Otherwise the clients would join one side, and lose the other.
+                if ends.iter().all(|end| end != CLIENTS) {
+                    keys.insert("messages".into(), "peers".into());
+                }
+                (Kind::Fault(FaultKind::Partition), keys)
+            }
             Self::Surge { multiplier } => {
                 (Kind::Fault(FaultKind::LoadSurge), key("multiplier", (*multiplier).into()))
             }

@@ -72,7 +72,7 @@ pub(crate) enum Command {
     End {
         index: usize,
     },
-    /// Removes a move from a sandbox.
+    /// Removes a move from a sandbox, or cancels an action of an exercise before it takes effect.
     Undo {
         index: usize,
     },
@@ -168,7 +168,7 @@ impl Command {
 
     /// A button that sends it.
     pub fn button(&self, label: impl Into<String>, note: impl Into<String>) -> Button {
-        Button { label: label.into(), note: note.into(), command: self.to_json() }
+        Button { label: label.into(), note: note.into(), command: self.to_json(), question: None }
     }
 }
 

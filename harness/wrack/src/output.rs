@@ -77,3 +77,18 @@ pub fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
         _ => Failure::file(path.display(), error),
     }
 }
+
+/// Writes a Markdown page, and each of its charts beside it as SVG and PNG.
+pub fn write_illustrated(
+    path: &Path,
+    kind: Kind,
+    page: &wrack_reports::Illustrated,
+) -> Result<(), Failure> {
+    write(path, kind, &page.text)?;
+    for chart in &page.charts {
+        let file = |extension: &str| path.with_file_name(format!("{}.{extension}", chart.name));
+        write(&file("svg"), Kind::Chart, chart.svg())?;
+        write(&file("png"), Kind::Chart, chart.png())?;
+    }
+    Ok(())
+}

@@ -18,7 +18,7 @@ use std::pin::pin;
 use std::task::Poll;
 
 use wrack_architecture::{CallPolicy, GuessedKey, Link, PartId, RetryReason};
-use wrack_history::call_graph::{CallError, CallSample};
+use wrack_history::call_graph::{CallError, CallSample, RestraintReason};
 use wrack_history::digest::Digest;
 use wrack_history::waterfall::WaitKind;
 use wrack_history::{NodeIndex, SmolStr};
@@ -244,7 +244,13 @@ impl<'a> Caller<'a> {
         for attempts in 1..retries.attempts_max {
             let can_retry =
                 result.as_ref().is_err_and(|failure| call.is_worth_a_retry(failure.error));
-            if !can_retry || call.time_left_ns(self.process) == 0 || !call.link.pay_for_retry() {
+            if !can_retry || call.time_left_ns(self.process) == 0 {
+                break;
+            }
+            if !call.link.pay_for_retry() {
+                let callee = call.tried.last().unwrap_or(call.link.replicas[0].id);
+                let reason = RestraintReason::RetryBudget;
+                self.process.deployment.record_restraint(self.process.id(), callee, reason);
                 break;
             }
             self.process.rely_on(GuessedKey::Backoff, call.link.position);

@@ -12,7 +12,9 @@ use std::sync::Arc;
 
 use wrack_architecture::{Architecture, GuessPlace, Part, PartId, PartKind};
 use wrack_history::SmolStr;
-use wrack_history::call_graph::{CallGraph, CallLog, CallSample, PartSummary, PartType, TaskSpan};
+use wrack_history::call_graph::{
+    CallGraph, CallLog, CallSample, PartSummary, PartType, Restraint, RestraintReason, TaskSpan,
+};
 use wrack_history::capacity::{NodeUsage, ServiceUsage};
 use wrack_sim::NodeId;
 use wrack_sim::chance::Periodic;
@@ -52,6 +54,7 @@ pub struct Deployment {
     pub(crate) spans: RefCell<Vec<TaskSpan>>,
     degraded_ns: RefCell<BTreeMap<u64, u64>>,
     retried_conflicts: RefCell<BTreeSet<u64>>,
+    restraints: RefCell<Vec<Restraint>>,
     /// Until when each external dependency recognises each idempotency key.
     pub(crate) idempotency_keys: RefCell<BTreeMap<(PartId, u64), u64>>,
     /// For a queue and the position of a consumer, the offset of the event that this consumer can never process.
@@ -123,6 +126,7 @@ impl Deployment {
             spans: RefCell::default(),
             degraded_ns: RefCell::default(),
             retried_conflicts: RefCell::default(),
+            restraints: RefCell::default(),
             idempotency_keys: RefCell::default(),
             poison: RefCell::default(),
             external_effects: RefCell::default(),
@@ -176,6 +180,7 @@ impl Deployment {
             spans: self.spans.take(),
             degraded_ns: self.degraded_ns.take(),
             retried_conflicts: self.retried_conflicts.take(),
+            restraints: self.restraints.take(),
             services: self.finish_services(),
         };
         (graph, usage.collect())
@@ -266,6 +271,13 @@ impl Deployment {
     /// Records that an operation repeats a step after a conflict.
     pub(crate) fn record_retried_conflict(&self, operation: u64) {
         self.retried_conflicts.borrow_mut().insert(operation);
+    }
+
+    /// Records a decision not to use a node.
+    pub(crate) fn record_restraint(&self, caller: NodeId, callee: NodeId, reason: RestraintReason) {
+        let restraint =
+            Restraint { ns: self.true_ns.get(), caller: caller.0, callee: callee.0, reason };
+        self.restraints.borrow_mut().push(restraint);
     }
 
     /// Records a call that has just ended.

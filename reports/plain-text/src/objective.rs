@@ -89,11 +89,11 @@ pub fn why(run: &Run, place: usize) -> Option<String> {
     let chart = run.picture.objectives.get(place);
     let mut sentences =
         chart.map(|chart| mechanism::sentences(run, slo, &chart.mechanisms)).unwrap_or_default();
+    sentences.extend(capacity::busiest_cpu(run, 750_000).map(|line| format!("{line}.")));
     if sentences.is_empty() {
         let needs_no_fault = run.picture.blame(place).and_then(Blame::fault).is_none();
         return capacity::bottleneck(run).filter(|_| needs_no_fault).map(|line| format!("{line}."));
     }
-    sentences.extend(capacity::busiest_cpu(run, 750_000).map(|line| format!("{line}.")));
     Some(sentences.join(" "))
 }
 

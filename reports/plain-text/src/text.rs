@@ -74,10 +74,19 @@ pub fn first_few(items: impl IntoIterator<Item = String>, most: usize) -> Vec<St
     few
 }
 
+/// From this share on, in millionths, a percentage is hard to read.
+const MULTIPLE_MIN: u64 = 10_000_000;
+
+/// A share far above the whole, as of an error budget: `452×`.
+fn multiple(per_million: u64) -> String {
+    format!("{}×", count((per_million / 500_000).div_ceil(2)))
+}
+
 /// A rounded value with its unit. It has more digits if it would otherwise seem to be on the wrong side of the limit.
 pub fn quantity(number: u64, unit: Unit, limit: Option<u64>) -> String {
     match unit {
         Unit::Ns => duration_beside(number, limit.unwrap_or(0)),
+        Unit::PerMillion if number >= MULTIPLE_MIN => multiple(number),
         Unit::PerMillion => percent_beside(number, limit.unwrap_or(0)),
         Unit::Count => count(number),
     }
@@ -113,7 +122,7 @@ pub fn share_used(per_million: u128) -> String {
     if (1..100).contains(&per_million) {
         "less than 0.01%".into()
     } else {
-        percent_beside(u64::try_from(per_million).unwrap_or(u64::MAX), 1_000_000)
+        quantity(u64::try_from(per_million).unwrap_or(u64::MAX), Unit::PerMillion, Some(1_000_000))
     }
 }
 

@@ -19,7 +19,7 @@ pub struct Comparison {
     pub(super) rows: Vec<(String, Vec<Figure>)>,
     pub(super) note: String,
     faults: Option<Faults>,
-    plots: Plots,
+    pub(super) plots: Plots,
 }
 
 impl Comparison {

@@ -29,6 +29,16 @@ impl Graph {
             }
         }
         self.path("whisker", self.verticals(ranges, 0, 4));
+        let at = |range: &Range, quantile: usize| Some((range.at, range.quantiles?[quantile]));
+        let whiskers = ranges.iter().filter_map(|range| Some(vec![at(range, 0)?, at(range, 4)?]));
+        self.stroke("median, and the range of all seeds", Some(0), whiskers.collect());
+        if form_a_curve {
+            self.stroke(
+                "",
+                Some(0),
+                vec![ranges.iter().filter_map(|range| at(range, 2)).collect()],
+            );
+        }
         let mut from = 0;
         for (index, range) in ranges.iter().enumerate() {
             let to = ranges.get(index + 1).map_or(self.axis.end, |next| next.at.midpoint(range.at));
@@ -36,6 +46,13 @@ impl Graph {
                 self.path(
                     "by-limit",
                     format!("M{}-{}H{}", self.x(from), self.y(limit), self.x(to)),
+                );
+            }
+            if let Some(limit) = range.limit {
+                self.stroke(
+                    if index == 0 { "SLO" } else { "" },
+                    None,
+                    vec![vec![(from, limit), (to, limit)]],
                 );
             }
             if let Some([_, _, median, _, _]) = range.quantiles {

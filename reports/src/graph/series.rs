@@ -26,6 +26,18 @@ impl Graph {
     pub(crate) fn line(&mut self, pen: usize, series: Series) {
         let class = format!("color-{} dash-{}", pen % 6, pen % 5);
         self.path(format!("values {class}"), self.step_path(&series.points));
+        let ends = series.points.iter().skip(1).map(|(at, _)| *at).chain([self.axis.end]);
+        let steps = Vec::from_iter(
+            series
+                .points
+                .iter()
+                .zip(ends)
+                .map(|((from, value), to)| Some([(*from, (*value)?), (to, (*value)?)])),
+        );
+        let pieces = steps
+            .split(Option::is_none)
+            .map(|piece| piece.iter().flatten().flatten().copied().collect());
+        self.stroke(&series.name, Some(pen), pieces.collect());
         self.series_key(Swatch::Line, class, series);
     }
 

@@ -106,7 +106,7 @@ impl<'a> Banner<'a> {
             service_map: service_map::view(context),
             proof: first.map(|first| Proof::of(context, first, 1)),
             missed: miss.and_then(|place| {
-                Some((&*run.slos[place].name, objectives::chart(context, place)?))
+                Some((&*run.slos[place].name, objectives::chart(context, place)?.to_string()))
             }),
             evidence: summary::evidence(run),
             overview: Overview::of(context),
@@ -141,7 +141,11 @@ fn expectation(run: &Run) -> Option<Mark> {
 fn scope(run: &Run, cause: Option<&CauseAccount>) -> String {
     let line = human::scope(run, cause.and_then(|cause| cause.trigger.clone()));
     let mut parts = Vec::from_iter(line.map(|line| line.to_string()));
-    parts.extend((Headline::of(run) == Headline::Missed).then(|| headline::statement(run)));
+    // The line about the checks says the same, but results of earlier releases lack it.
+    let has_checks = wrack_plain_text::account::summary(&run.account).is_some();
+    parts.extend(
+        (Headline::of(run) == Headline::Missed && !has_checks).then(|| headline::statement(run)),
+    );
     parts.join(" ")
 }
 

@@ -12,10 +12,10 @@ use wrack_history::mechanism::Mechanism;
 use wrack_history::objective_chart::Blame;
 use wrack_history::run::Slo;
 use wrack_history::served::{
-    Demand, Outage, Pacing, availability, due, longest_recovery, time_without_service,
+    Demand, Pacing, availability, due, longest_recovery, time_without_service,
 };
 use wrack_history::setting::percent;
-use wrack_history::{FaultKind, Operation, Run, Verdict};
+use wrack_history::{FaultKind, Run, Verdict};
 use wrack_plain_text::{extent, objective};
 use wrack_scenario::slo::{Alerting, PERIOD_DAYS};
 
@@ -62,7 +62,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
     let tiles = [
         Some(correctness(run, &damage)),
         impact::unsuccessful_requests(run),
-        downtime(run).filter(|_| context.timed),
+        impact::downtime(run).filter(|_| context.timed),
         impact::recovery(run)
             .filter(|_| longest_recovery(run).is_some_and(|recovery| recovery.was_needed()))
             // Going back to a level of service that misses the SLO is no recovery.
@@ -100,7 +100,8 @@ fn statement(run: &Run) -> String {
             sentences.push(harm.into());
         }
     }
-    let down_ns: u64 = outages(run).iter().map(|outage| outage.to_ns - outage.from_ns).sum();
+    let down_ns: u64 =
+        time_without_service(run).iter().map(|outage| outage.to_ns - outage.from_ns).sum();
     if Headline::of(run) == Headline::Missed && down_ns > 0 {
         sentences.push(format!(
             "Users were without service for {} of this test.",
@@ -149,22 +150,6 @@ fn misses_without_faults(run: &Run) -> bool {
 fn are_all_checked(run: &Run) -> bool {
     let mut judgements = run.judgements.iter();
     !run.judgements.is_empty() && judgements.all(|judgement| judgement.verdict != Verdict::Unknown)
-}
-
-/// The times without service. A single slow request that succeeds in the end is not an outage.
-fn outages(run: &Run) -> Vec<Outage> {
-    let mut outages = time_without_service(run);
-    outages.retain(|outage| {
-        let was_overtaken = |slow: &Operation| slow.invoke.ns < outage.from_ns;
-        outage.operations > 1 || !first_success(run, outage).is_some_and(was_overtaken)
-    });
-    outages
-}
-
-/// The operation whose success ended an outage.
-fn first_success<'a>(run: &'a Run, outage: &Outage) -> Option<&'a Operation> {
-    let mut operations = run.history.operations.iter();
-    operations.find(|operation| operation.is_ok() && operation.complete.ns == outage.to_ns)
 }
 
 /// What a violation means for users.
@@ -280,25 +265,6 @@ fn correctness(run: &Run, damage: &[Extent]) -> Tile {
     Tile { name, value, words: harm(run, largest).into(), status: "bad" }
 }
 
-fn downtime(run: &Run) -> Option<Tile> {
-    run.history.operations.first()?;
-    let name = "Downtime";
-    let outages = outages(run);
-    let Some(last) = outages.last() else {
-        let words = "no complete outage of more than a second".into();
-        return Some(Tile { name, value: "none".into(), words, status: "calm" });
-    };
-    let total =
-        text::short_duration(outages.iter().map(|outage| outage.to_ns - outage.from_ns).sum());
-    if last.to_ns >= length_ns(run) && first_success(run, last).is_none() {
-        let words = "the service was still down when the test ended".into();
-        return Some(Tile { name, value: format!("at least {total}"), words, status: "bad" });
-    }
-    let words =
-        format!("{} in which no request succeeded", text::counted(outages.len() as u64, "outages"));
-    Some(Tile { name, value: total, words, status: "bad" })
-}
-
 /// The share of the error budget of this run, and of a month at the same request rate; `None` without an availability target.
 fn budget(run: &Run) -> Option<Tile> {
     let of_slo = || run.slos.iter().find(|slo| slo.name == "availability")?.limit?.try_into().ok();
@@ -329,7 +295,7 @@ fn strip(run: &Run, damage: &[Extent]) -> Vec<&'static str> {
     for request in due(run).filter(|request| request.is_counted && !request.is_served) {
         strip[interval(request.at_ns)] = "failing";
     }
-    for outage in outages(run) {
+    for outage in time_without_service(run) {
         strip[interval(outage.from_ns)..=interval(outage.to_ns)].fill("failing");
     }
     for mark in damage.iter().flat_map(|extent| &extent.marks) {

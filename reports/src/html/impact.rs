@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use askama::Template;
-use wrack_history::served::{Demand, Ending, Pacing, availability, due, longest_recovery};
+use wrack_history::served::{
+    Demand, Ending, Pacing, availability, due, longest_recovery, time_without_service,
+};
 use wrack_history::{Outcome, Run, Verdict};
 use wrack_plain_text::{extent, objective, traffic};
 
@@ -38,7 +40,7 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Panel {
         Some(violations(context.run)),
         unsuccessful_requests(context.run),
         pace(context.run),
-        silent(context),
+        downtime(context.run).filter(|tile| context.timed && tile.status != "calm"),
         worst(context),
         first_page(context.run),
         recovery(context.run),
@@ -149,20 +151,26 @@ fn pace(run: &Run) -> Option<Tile> {
     Some(Tile { name: "Load generator", value: value.into(), words, status: "doubt" })
 }
 
-/// The longest outage, if there is one.
-fn silent(context: &RunContext<'_>) -> Option<Tile> {
-    let outages = context.blast.outages.iter().rev();
-    let longest = outages.max_by_key(|outage| outage.to_ns - outage.from_ns)?;
-    Some(Tile {
-        name: "No responses",
-        value: format!("for {}", text::short_duration(longest.to_ns - longest.from_ns)),
-        words: format!(
-            "from {}; {} waited",
-            text::span(longest.from_ns, longest.to_ns),
-            text::counted(longest.operations, "requests"),
-        ),
-        status: "bad",
-    })
+/// `None` if the run has no requests.
+pub(super) fn downtime(run: &Run) -> Option<Tile> {
+    run.history.operations.first()?;
+    let name = "Downtime";
+    let outages = time_without_service(run);
+    let Some(last) = outages.last() else {
+        let words = "no complete outage of more than a second".into();
+        return Some(Tile { name, value: "none".into(), words, status: "calm" });
+    };
+    let total = text::short_duration(outages.iter().map(|one| one.to_ns - one.from_ns).sum());
+    let end_ns =
+        if run.phases.quiet_end_ns > 0 { run.phases.quiet_end_ns } else { run.phases.end_ns };
+    let mut successes = run.history.operations.iter().filter(|one| one.is_ok());
+    if last.to_ns >= end_ns && successes.all(|one| one.complete.ns != last.to_ns) {
+        let words = "the service was still down when the test ended".into();
+        return Some(Tile { name, value: format!("at least {total}"), words, status: "bad" });
+    }
+    let words =
+        format!("{} in which no request succeeded", text::counted(outages.len() as u64, "outages"));
+    Some(Tile { name, value: total, words, status: "bad" })
 }
 
 fn worst(context: &RunContext<'_>) -> Option<Tile> {

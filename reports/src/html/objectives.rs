@@ -10,6 +10,7 @@ use super::context::RunContext;
 use super::mark::Mark;
 use super::panel::{Audience, Panel};
 use super::waterfall::Waterfall;
+use crate::graph::Graph;
 use crate::margin;
 use crate::plot::objective::{bar, over_time, table};
 use crate::plot::table::Table;
@@ -41,6 +42,11 @@ struct Metrics<'a> {
 impl<'a> Objectives<'a> {
     /// `None` if the run has none.
     pub(crate) fn of(context: &RunContext<'a>) -> Option<Self> {
+        Self::beside(context, None)
+    }
+
+    /// Without the chart and the cause of the SLO that the page has `shown` already.
+    fn beside(context: &RunContext<'a>, shown: Option<usize>) -> Option<Self> {
         let run = context.run;
         let cards = Vec::from_iter(objective::worst_first(run).into_iter().map(|(place, slo)| {
             let curve = run.picture.curve(place);
@@ -48,8 +54,10 @@ impl<'a> Objectives<'a> {
                 slo,
                 mark: mark(context, slo),
                 margin: slo.met.and(margin::of_slo(slo)),
-                chart: chart(context, place),
-                cause: objective::cause(run, place),
+                chart: chart(context, place)
+                    .filter(|_| shown != Some(place))
+                    .map(|it| it.to_string()),
+                cause: objective::cause(run, place).filter(|_| shown != Some(place)),
                 waterfall: Waterfall::of(run, place),
                 table: curve.zip(slo.measured).map(|(curve, it)| table(curve, it.unit)),
             }
@@ -60,7 +68,12 @@ impl<'a> Objectives<'a> {
 }
 
 pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
-    let panel = context.panel("slos", "SLOs", Audience::OnCall, Objectives::of(context)?);
+    let panel = context.panel(
+        "slos",
+        "SLOs",
+        Audience::OnCall,
+        Objectives::beside(context, objective::leading_miss(context.run))?,
+    );
     Some(panel.counted(objective::tally(context.run)))
 }
 
@@ -70,14 +83,14 @@ pub(crate) fn other_metrics(context: &RunContext<'_>) -> Option<Panel> {
         .then(|| context.panel("metrics", title, Audience::OnCall, Metrics { metrics }))
 }
 
-/// The chart of the objective at this place, as HTML; `None` if it has no figure.
-pub(super) fn chart(context: &RunContext<'_>, place: usize) -> Option<String> {
+/// The chart of the objective at this place; `None` if it has no figure.
+pub(crate) fn chart(context: &RunContext<'_>, place: usize) -> Option<Graph> {
     let (slo, picture) = (&context.run.slos[place], &context.run.picture);
     let blamed = picture.blame(place).and_then(Blame::fault);
-    Some(match picture.curve(place) {
-        Some(curve) => over_time(&context.canvas(), slo, curve, blamed)?.to_string(),
-        None => bar(slo)?.to_string(),
-    })
+    match picture.curve(place) {
+        Some(curve) => over_time(&context.canvas(), slo, curve, blamed),
+        None => bar(slo),
+    }
 }
 
 fn mark(context: &RunContext<'_>, slo: &Slo) -> Mark {

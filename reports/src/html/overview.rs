@@ -3,36 +3,30 @@
 use askama::Template;
 use wrack_history::extent::Extent;
 use wrack_plain_text::extent;
-use wrack_plain_text::objective::leading_miss;
 
 use super::context::RunContext;
 use crate::graph::Graph;
-use crate::plot::{Canvas, Chart, latency, strip, throughput};
+use crate::plot::{Canvas, strip, throughput};
 use crate::text;
 
 #[derive(Default, Template)]
 #[template(path = "overview.html")]
 pub(super) struct Overview {
     strip: Option<Graph>,
-    charts: Vec<Chart>,
+    throughput: Option<Graph>,
     caveat: Option<String>,
 }
 
 impl Overview {
-    /// Latency takes the space that a run without an anomaly or a miss has left.
     pub(super) fn of(context: &RunContext<'_>) -> Self {
         if !context.timed {
             return Self::default();
         }
         let canvas = &Canvas { is_compact: true, ..context.canvas() };
-        let mut charts = Vec::from_iter(throughput::chart(canvas, &context.bins));
-        if context.run.anomalies().next().is_none() && leading_miss(context.run).is_none() {
-            charts.extend(latency::chart(canvas, &context.bins));
-        }
         let extents = extent::all(context.run);
         Self {
             strip: strip::graph(canvas, context.run, &extents),
-            charts,
+            throughput: throughput::graph(canvas, &context.bins),
             caveat: caveat(&extents),
         }
     }

@@ -1,6 +1,6 @@
 //! The page of a sweep: its findings, what has changed, and what it never reached. The rest is folded.
 
-mod comparison;
+pub(crate) mod comparison;
 mod figures;
 mod findings;
 mod objectives;

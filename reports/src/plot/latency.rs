@@ -14,8 +14,7 @@ use crate::text;
 pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
     let overall = bins.overall?;
     let lowest = bins.bins.iter().filter_map(|bin| Some(bin.latency?.p50)).min()?;
-    let steps_max = if canvas.is_compact { 2 } else { 6 };
-    let scale = Scale::logarithmic(signed(lowest), signed(overall.max), steps_max, Quantity::Ns);
+    let scale = Scale::logarithmic(signed(lowest), signed(overall.max), 6, Quantity::Ns);
     let series = |name: &str, quantile: fn(Quantiles) -> u64| Series {
         name: name.into(),
         summary: text::short_duration(quantile(overall)),
@@ -23,9 +22,7 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
     };
     let mut graph = Graph::new("Latency over time", canvas.time_axis(), scale);
     graph.line(0, series("median latency", |latency| latency.p50));
-    if !canvas.is_compact {
-        graph.line(3, series("p95", |latency| latency.p95));
-    }
+    graph.line(3, series("p95", |latency| latency.p95));
     graph.line(1, series("p99", |latency| latency.p99));
     graph.line(2, series("maximum", |latency| latency.max));
     let caption = format!(

@@ -1,17 +1,14 @@
-//! The chart of requests per second, stacked by outcome.
+//! The chart of requests per second, stacked by outcome. A success counts when it completes, and any other request when it starts.
 
+use super::Canvas;
 use super::bins::{Bin, Bins};
-use super::table::Table;
-use super::time::tick_label;
-use super::{Canvas, Chart, rate_label};
 use crate::graph::Graph;
-use crate::graph::axis::instant;
 use crate::graph::scale::{Quantity, Scale, signed};
 use crate::graph::series::Series;
 use crate::text;
 
 /// The chart; `None` if there were no operations.
-pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
+pub(crate) fn graph(canvas: &Canvas<'_>, bins: &Bins) -> Option<Graph> {
     if bins.bins.iter().all(|bin| bin.total() == 0) {
         return None;
     }
@@ -30,33 +27,11 @@ pub(crate) fn chart(canvas: &Canvas<'_>, bins: &Bins) -> Option<Chart> {
         ("fill-good", series("successful", |bin| bin.ok)),
     ]);
     graph.line(0, Series { summary: String::new(), ..series("offered load", |bin| bin.due) });
-    let caption = format!(
-        "Requests per second in intervals of {}, with totals in the legend. A successful request counts when it \
-         completes, and any other request when it starts. A failed request had no effect. The outcome is unknown \
-         if an attempt timed out and no later attempt settled it.",
-        tick_label(bins.width_ns),
-    );
-    let title = "Requests per second".into();
-    Some(Chart { id: canvas.id("throughput"), title, caption, graph, table: table(bins) })
+    Some(graph)
 }
 
 /// Thousandths of an operation per second.
 fn rate(bins: &Bins, operations: u64) -> u64 {
     let rate = u128::from(operations) * 1_000_000_000_000 / u128::from(bins.width_ns);
     u64::try_from(rate).unwrap_or(u64::MAX)
-}
-
-fn table(bins: &Bins) -> Table {
-    let rows = bins.iter().map(|(from, bin)| {
-        let counts = [bin.due, bin.ok, bin.fail, bin.info].map(text::count);
-        let mut row = vec![instant(from)];
-        row.extend(counts);
-        row.push(rate_label(rate(bins, bin.total()) / 10 * 10));
-        row
-    });
-    Table::new(
-        vec!["from", "offered", "successful", "failed", "outcome unknown", "per second"],
-        rows,
-        200,
-    )
 }

@@ -1,11 +1,19 @@
 //! A review as Markdown, for a pull request or a design document.
 
-use super::words::share;
-use super::{Review, outline};
-use crate::plain::{markdown, markdown_code};
-use crate::text_table;
+use wrack_history::duration::SECOND;
 
-pub fn page(review: &Review) -> String {
+use super::words::share;
+use super::{Finding, Harm, Review, outline};
+use crate::graph::axis::Axis;
+use crate::graph::scale::{Quantity, Scale};
+use crate::graph::series::Series;
+use crate::graph::{ChartFile, Graph};
+use crate::plain::{markdown, markdown_code, markdown_prose as prose};
+use crate::plot::band::Band;
+use crate::{Illustrated, text_table};
+
+pub fn page(review: &Review) -> Illustrated {
+    let mut charts = Vec::new();
     let mut page = format!(
         "## wrack review: {}\n\n**{}**: {} ({}). {}\n",
         markdown(&review.title),
@@ -24,6 +32,10 @@ pub fn page(review: &Review) -> String {
                 _ => format!("- **{}:**\n  - {}\n", field.label, lines.join("\n  - ")),
             };
         }
+        if let Some(chart) = chart(review, finding, number) {
+            page += &format!("\n{}\n", chart.markdown());
+            charts.push(chart);
+        }
     }
     let sections = [("Capacity", outline::capacity(review))].into_iter();
     for (title, lines) in sections.chain(outline::remarks(review)) {
@@ -32,13 +44,38 @@ pub fn page(review: &Review) -> String {
             page += &format!("\n### {title}\n\n{}", String::from_iter(items));
         }
     }
-    page + &matrix(review)
+    Illustrated { text: page + &matrix(review), charts }
 }
 
-/// Text in which a pair of backticks encloses code.
-fn prose(text: &str) -> String {
-    let pieces = text.split('`').zip([markdown, markdown_code].into_iter().cycle());
-    pieces.map(|(piece, escape)| escape(piece)).collect()
+/// The share of bad requests over time, in the first experiment that showed a finding.
+fn chart(review: &Review, finding: &Finding, number: usize) -> Option<ChartFile> {
+    let symptom = finding
+        .symptoms
+        .first()
+        .filter(|it| matches!(it.harm, Harm::Requests(_) | Harm::Outage { .. }))?;
+    let course = &review.matrix.iter().find(|row| row.failure == symptom.failure)?.course;
+    let band = Band {
+        label: "F1".into(),
+        kind: symptom.failure.to_string(),
+        from_ns: course.failure_ns.start,
+        to_ns: course.failure_ns.end,
+        ..Band::default()
+    };
+    let axis = Axis::time(course.bad_per_million.len() as u64 * SECOND).with_faults(&[band], None);
+    let title = format!("Failed or slow requests when {}", symptom.failure);
+    let mut graph = Graph::new(&title, axis, Scale::halves(1_000_000, Quantity::PerMillion));
+    let points = (0..)
+        .zip(&course.bad_per_million)
+        .map(|(second, share)| (second * SECOND, share.map(i64::from)));
+    graph.line(
+        0,
+        Series {
+            name: "all endpoints, per second".into(),
+            summary: String::new(),
+            points: points.collect(),
+        },
+    );
+    Some(ChartFile { name: format!("finding-{number}"), title, graph })
 }
 
 fn matrix(review: &Review) -> String {

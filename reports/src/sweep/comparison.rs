@@ -8,10 +8,11 @@ mod selection;
 
 use std::collections::BTreeSet;
 
-use wrack_history::SmolStr;
 use wrack_history::comparison::{Comparison, Point, Ranking};
 use wrack_history::figure::MetricSummary;
 use wrack_history::sort::OrderBy;
+use wrack_history::{MetricId, SmolStr};
+use wrack_scenario::metric_of;
 
 use super::figures;
 use crate::text;
@@ -22,13 +23,36 @@ pub(crate) use notes::notes;
 /// The first table has all SLOs, and other metrics up to this number of columns, including the axes.
 const COLUMNS_MIN: usize = 4;
 
-/// The metrics of the first table: the SLOs, and then the metrics whose medians differ most.
+/// The metrics of the first table: the SLOs, the least available endpoint, and then the metrics whose medians differ most.
 pub(crate) fn key_metrics(comparison: &Comparison) -> Vec<&MetricSummary> {
     let mut all = metrics(comparison);
     let slos = all.iter().filter(|metric| metric.objective.is_some()).count();
     all[slos..].sort_by_cached_key(|metric| similarity_percent(comparison, &metric.name));
-    all.truncate(slos.max(COLUMNS_MIN - comparison.axes.len()));
+    let mut columns = slos.max(COLUMNS_MIN - comparison.axes.len());
+    if let Some(worst) = worst_endpoint(comparison, &all[slos..]) {
+        all[slos..=slos + worst].rotate_right(1);
+        columns = columns.max(slos + 1);
+    }
+    all.truncate(columns);
     all
+}
+
+/// The position of the availability of the endpoint that pays most for some configuration. An average would hide that price.
+fn worst_endpoint(comparison: &Comparison, metrics: &[&MetricSummary]) -> Option<usize> {
+    const NEARLY_ALL_PER_MILLION: u64 = 990_000;
+    let lowest = |(position, metric): (usize, &&MetricSummary)| {
+        (metric_of(&metric.name) == MetricId::Availability.name()).then_some(())?;
+        let all =
+            comparison.points.iter().filter_map(|point| point.metric(&metric.name)?.distribution);
+        Some((all.map(|all| all.median.number).min()?, position))
+    };
+    let (share, position) = metrics.iter().enumerate().filter_map(lowest).min()?;
+    (share < NEARLY_ALL_PER_MILLION).then_some(position)
+}
+
+/// Whether no difference can be significant.
+pub(crate) fn has_too_few_seeds(comparison: &Comparison) -> bool {
+    seeds_min(comparison) < comparison.seeds_needed
 }
 
 /// The best median's cost as a percentage of the worst. Beyond a factor of two, the usual order of metrics decides.

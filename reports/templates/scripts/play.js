@@ -17,6 +17,7 @@ let isPointerDown = false;
 let isOffline = false;
 // In an exercise, the earlier time that only this page shows.
 let pastMs = null;
+let askedCommand = null;
 let player = joinForm ? sessionStorage.getItem('player') : '';
 
 async function post(request) {
@@ -35,6 +36,7 @@ function currentView() {
 // Requests go one after the other, so that an older answer never replaces a newer one.
 function send(command) {
   pending += 1;
+  if (command?.type === 'step') forgetView();
   if (command) document.body.classList.add('is-busy');
   queue = queue.then(async () => {
     try {
@@ -57,6 +59,24 @@ function send(command) {
 // Replacing the element under a pressed button would lose the click. A long press does not hold up the page.
 async function endOfClick() {
   for (let waited = 0; isPointerDown && waited < CLICK_MS; waited += 20) await new Promise(resolve => setTimeout(resolve, 20));
+}
+
+// Anything that ends an exercise asks first.
+function ask(question, command) {
+  byId('question-text').textContent = question;
+  askedCommand = command;
+  byId('question').showModal();
+}
+
+function moveClock(command, toMs) {
+  if (!isSandbox && toMs >= clock.end_ms && clock.now_ms < clock.end_ms) ask('Skip to the end? This uses up the rest of the time.', command);
+  else send(command);
+}
+
+// What somebody looked at in one step means nothing in the next.
+function forgetView() {
+  pastMs = null;
+  for (const name of ['search', 'key', 'before']) viewForm.elements[name].value = '';
 }
 
 function showProblem(text) {
@@ -104,11 +124,13 @@ function showNodes(names) {
   byId('diagnosis')?.elements.component.replaceChildren(...options('choose one'));
 }
 
-// A part stays while somebody presses a button or drags a slider, because the click would be lost with it.
+// A part stays while somebody presses a button or drags a slider, because the click would be lost with it. It also stays
+// while some of its text is selected, so that a line of a log can be copied.
 function swap(part, html, wasCommand) {
   if (shown.get(part) === html) return;
   const focused = part.contains(document.activeElement) ? document.activeElement : null;
-  if (!wasCommand && (isPointerDown || part.querySelector('.is-edited'))) return;
+  const hasSelection = !getSelection().isCollapsed && part.contains(getSelection().anchorNode);
+  if (!wasCommand && (isPointerDown || hasSelection || part.querySelector('.is-edited'))) return;
   const identity = element => element.dataset.node ?? element.closest('[data-command]')?.dataset.command;
   const focusedIdentity = focused && identity(focused);
   const opened = [...part.querySelectorAll('details[data-name][open]')].map(details => details.dataset.name);
@@ -139,12 +161,15 @@ function selectNode(name) {
   if (viewForm.elements.node.value === name) return;
   viewForm.elements.node.value = name;
   look();
+  if (!isSandbox && matchMedia('(max-width: 900px)').matches) viewForm.scrollIntoView({ block: 'center' });
 }
 
 function seek(ms) {
-  const isPrivate = !isSandbox && (ms < clock.now_ms || !clock.can_control);
+  // Dragging the slider out of the past only returns to the present.
+  const isPrivate = !isSandbox && (ms < clock.now_ms || !clock.can_control || pastMs !== null);
   pastMs = isPrivate && ms < clock.now_ms ? ms : null;
-  send(isPrivate ? null : { type: 'seek', to_ms: Math.max(0, Math.round(ms)) });
+  if (isPrivate) send(null);
+  else moveClock({ type: 'seek', to_ms: Math.max(0, Math.round(ms)) }, ms);
 }
 
 function join(name) {
@@ -166,13 +191,14 @@ async function submit(form) {
 }
 
 document.addEventListener('click', event => {
-  const { node, link, to, command, skip } = event.target.closest('[data-node], [data-link], button')?.dataset ?? {};
+  const { node, link, to, command, question, skip } = event.target.closest('[data-node], [data-link], button')?.dataset ?? {};
   if (node && isSandbox && event.detail === 2 && node !== 'clients') send({ type: 'act', move: 'crash', node });
   else if (node) selectNode(node);
   else if (link && isSandbox) send({ type: 'toggle-link', ends: [link, to] });
   // The second click of a double click can land on the button that has replaced the first one.
+  else if (question && event.detail < 2) ask(question, JSON.parse(command));
   else if (command && event.detail < 2) send(JSON.parse(command));
-  else if (skip) send({ type: 'skip', by_ms: Number(skip) });
+  else if (skip) moveClock({ type: 'skip', by_ms: Number(skip) }, clock.now_ms + Number(skip));
 });
 document.addEventListener('keydown', event => {
   const node = event.target.dataset?.node;
@@ -200,6 +226,11 @@ document.addEventListener('submit', event => {
 document.addEventListener('pointerdown', () => { isPointerDown = true; });
 for (const type of ['pointerup', 'pointercancel']) document.addEventListener(type, () => { isPointerDown = false; });
 byId('play').addEventListener('click', () => send({ type: canPause() ? 'pause' : 'play' }));
+byId('decline').addEventListener('click', () => byId('question').close());
+byId('confirm').addEventListener('click', () => {
+  byId('question').close();
+  send(askedCommand);
+});
 byId('speed').addEventListener('change', event => send({ type: 'speed', factor: Number(event.target.value) }));
 byId('present').addEventListener('click', () => {
   pastMs = null;

@@ -159,6 +159,8 @@ pub struct Breaker {
     pub open_per_million_max: u32,
     /// How long it stays open before it lets one attempt through.
     pub open_ns: u64,
+    /// Whether that attempt decides if it closes. Otherwise it closes when its time is up.
+    pub has_trial: bool,
 }
 
 /// Active health checks.

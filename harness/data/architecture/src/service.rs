@@ -118,6 +118,11 @@ impl Service {
         is_called
     }
 
+    /// The longest time from the start of a replica's process until callers use it.
+    pub fn ready_ns(&self) -> u64 {
+        self.start_ns.saturating_add(self.lifecycle.recovery_ns())
+    }
+
     /// The longest time that it needs to return to normal by itself after a fault.
     pub(crate) fn recovery_ns(&self) -> u64 {
         let mut calls_ns = 0;

@@ -24,8 +24,37 @@ pub struct CallGraph {
     pub degraded_ns: BTreeMap<u64, u64>,
     /// The operations that repeated a step after a conflict.
     pub retried_conflicts: BTreeSet<u64>,
+    /// What callers held back, in order of time.
+    pub restraints: Vec<Restraint>,
     /// What the platform has seen of the services.
     pub services: Vec<crate::capacity::ServiceUsage>,
+}
+
+/// A decision not to use a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Restraint {
+    /// When it was made.
+    pub ns: u64,
+    /// Who made it. For a readiness probe, this is the callee itself.
+    pub caller: NodeIndex,
+    /// The node that was not called.
+    pub callee: NodeIndex,
+    /// Why.
+    pub reason: RestraintReason,
+}
+
+/// The reason for a [`Restraint`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RestraintReason {
+    /// A failed call was not retried, because the retry budget was used up.
+    RetryBudget,
+    /// Health checks took the callee out of rotation.
+    HealthChecks,
+    /// Its readiness probe did.
+    Readiness,
+    /// The caller ejected it after failed calls.
+    Ejection,
 }
 
 /// One attempt at a call: the node that sent it, and the number that it has there.

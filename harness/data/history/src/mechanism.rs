@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
 use crate::NodeIndex;
+use crate::call_graph::{CallError, RestraintReason};
 use crate::capacity::Overload;
 use crate::setting::Setting;
 use crate::waterfall::{Subject, Wait};
@@ -89,6 +90,22 @@ pub enum Mechanism {
     EarlierCalls(Wait),
     /// What became of the health checks that took replicas out of rotation.
     HealthChecks(Wait),
+    /// This many replicas of a `part` left the rotation at least once. Their checks call the parts in `needs`.
+    OutOfRotation {
+        part: SmolStr,
+        replicas: u32,
+        from_ns: u64,
+        reason: RestraintReason,
+        needs: Vec<SmolStr>,
+    },
+    /// Of the `failed` calls between two parts, this many were `denied` a retry by the retry budget.
+    NoRetryBudget { caller: SmolStr, callee: SmolStr, denied: u64, failed: u64 },
+    /// This many of the calls between two parts failed with this error.
+    FailedCalls { caller: SmolStr, callee: SmolStr, error: CallError, failed: u64, calls: u64 },
+    /// This many attempts between two parts repeated an earlier one, for the same request or event.
+    RepeatedCalls { caller: SmolStr, callee: SmolStr, repeats: u64 },
+    /// The file gives the replicas of this store a lag, which is most of the delay.
+    ReplicaLag { store: SmolStr, lag_ns: u64 },
     /// The node at which requests were stuck kept its exclusive role, although it had a standby.
     NoFailover { role: SmolStr, node: NodeIndex },
     /// Each of these callers retried, the outermost first.
@@ -148,6 +165,9 @@ pub struct PathSummary {
     pub refusal: Option<Wait>,
     /// Whether most of the bad ones that were traced took such a path.
     pub is_majority: bool,
+    /// Whether the others on such a path were refused by other replicas.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_other_refusers: bool,
 }
 
 /// The total time of one wait on a path.

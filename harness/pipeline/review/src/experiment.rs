@@ -47,6 +47,21 @@ impl Timing {
         Self { from_ns: SECOND, to_ns: SECOND + failure_ns, end_ns: SECOND + failure_ns + after_ns }
     }
 
+    /// The same, but long enough for a rollout to replace its first replicas.
+    pub fn for_failure(self, subject: &Subject, failure: &Failure) -> Self {
+        let Failure::Rollout { part } = failure else { return self };
+        let Some(service) = subject.part(part).service() else { return self };
+        let lifecycle = &service.lifecycle;
+        let replaced_ns = service.ready_ns()
+            + lifecycle.rollout.map_or(0, |rollout| rollout.min_ready_ns)
+            + lifecycle.stop.map_or(0, |stop| stop.delay_ns)
+            + WARM_UP_NS;
+        Self::new(
+            self.failure_ns().max(replaced_ns.next_multiple_of(SECOND)),
+            self.end_ns - self.to_ns,
+        )
+    }
+
     pub fn failure_ns(self) -> u64 {
         self.to_ns - self.from_ns
     }

@@ -186,11 +186,12 @@ impl Reviewer<'_> {
     /// The job of an experiment. The file's SLOs apply only to the run without faults.
     fn job(&self, subject: &Subject, failure: &Failure) -> Job {
         let mut settings = subject.additions.clone();
-        settings.extend(experiment::settings(subject, failure, self.timing));
+        let timing = self.timing.for_failure(subject, failure);
+        settings.extend(experiment::settings(subject, failure, timing));
         if *failure == Failure::None && !subject.slos.is_empty() {
             settings.push(Setting::new("slo", subject.slos.clone()));
         }
-        self.job_with(subject, &settings, self.timing)
+        self.job_with(subject, &settings, timing)
     }
 
     fn job_with(&self, subject: &Subject, settings: &[Setting], timing: Timing) -> Job {

@@ -8,10 +8,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wrack_history::call_graph::CallLog;
+use wrack_history::duration::SECOND;
 use wrack_history::served::{Due, due};
 use wrack_history::service_map::ServiceMap;
 use wrack_history::{Run, SmolStr, Verdict};
-use wrack_reports::review::{Requests, Resource};
+use wrack_reports::review::{Course, Requests, Resource};
 use wrack_runner::architecture::{View, views};
 use wrack_runner::judge::JudgedRecord;
 use wrack_scenario::Scenario;
@@ -43,6 +44,7 @@ pub struct Observation {
     pub(crate) refusal: Option<String>,
     pub(crate) endpoints: BTreeMap<SmolStr, Served>,
     pub(crate) calls: Vec<Calls>,
+    pub(crate) course: Course,
     /// What had run out during the failure, and in the outage after it.
     pub(crate) exhausted: BTreeSet<Resource>,
     pub(crate) exhausted_after: BTreeSet<Resource>,
@@ -131,8 +133,15 @@ impl Observation {
             requests.entry(request.function.clone()).or_default().push(request);
         }
         let unmeasured = Yardstick { slow_ns: u64::MAX, failed_per_million: 0 };
+        let mut seconds =
+            vec![Requests::default(); run.phases.quiet_end_ns.div_ceil(SECOND) as usize];
         let endpoints = BTreeMap::from_iter(requests.into_iter().map(|(name, requests)| {
             let yardstick = yardsticks.get(&name).copied().unwrap_or(unmeasured);
+            for request in &requests {
+                if let Some(second) = seconds.get_mut((request.at_ns / SECOND) as usize) {
+                    *second = [*second, yardstick.judge(request)].into_iter().sum();
+                }
+            }
             (name, Served::of(&requests, timing, yardstick))
         }));
         let graph = run.call_graph.as_ref().expect("a run of an architecture has one");
@@ -160,6 +169,13 @@ impl Observation {
             cpu: pressure::cpu(run, &timing.during()),
             backlogs: pressure::backlogs(run, timing.late()),
             slos: run.slos.iter().map(slo).collect(),
+            course: Course {
+                failure_ns: timing.whole(),
+                bad_per_million: seconds
+                    .iter()
+                    .map(|second| (second.all > 0).then(|| second.bad_per_million() as u32))
+                    .collect(),
+            },
             map: run.service_map.clone().filter(|_| yardsticks.is_empty()),
             ..Self::default()
         }
@@ -205,15 +221,19 @@ impl Observation {
     }
 }
 
-impl Served {
-    fn of(requests: &[Due<'_>], timing: Timing, yardstick: Yardstick) -> Self {
-        let count = |request: &Due<'_>| Requests {
+impl Yardstick {
+    fn judge(self, request: &Due<'_>) -> Requests {
+        Requests {
             all: 1,
             failed: u64::from(!request.is_served),
-            slow: u64::from(
-                request.is_served && request.until_ns - request.at_ns > yardstick.slow_ns,
-            ),
-        };
+            slow: u64::from(request.is_served && request.until_ns - request.at_ns > self.slow_ns),
+        }
+    }
+}
+
+impl Served {
+    fn of(requests: &[Due<'_>], timing: Timing, yardstick: Yardstick) -> Self {
+        let count = |request: &Due<'_>| yardstick.judge(request);
         let within =
             |time: Range<u64>| requests.iter().filter(move |one| time.contains(&one.at_ns));
         let served = within(timing.from_ns..u64::MAX).filter(|request| request.is_served);

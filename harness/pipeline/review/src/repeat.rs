@@ -133,7 +133,7 @@ fn of_requests(
     symptom: &Symptom,
 ) -> Option<(Table, Timing)> {
     let seen = &rules.results[&symptom.failure];
-    let timing = rules.timing;
+    let timing = rules.timing.for_failure(rules.subject, &symptom.failure);
     let is_outage = matches!(symptom.harm, Harm::Outage { .. });
     let bad =
         |name: &str| if is_outage { 0 } else { rules::span_of(weakness)(&seen.served(name)).bad() };

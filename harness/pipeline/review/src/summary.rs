@@ -140,5 +140,9 @@ fn row(
         let served = seen.served(&endpoint.name);
         MatrixCell { requests: span.map_or(served.whole, |span| span(&served)), finding }
     };
-    MatrixRow { failure: failure.clone(), cells: endpoints.iter().map(cell).collect() }
+    MatrixRow {
+        course: seen.course.clone(),
+        failure: failure.clone(),
+        cells: endpoints.iter().map(cell).collect(),
+    }
 }

@@ -3,15 +3,17 @@
 use std::sync::Arc;
 
 use wrack_engines::engines;
+use wrack_history::action::is_action;
 use wrack_history::capacity::Usage;
 use wrack_history::event::LogEntry;
+use wrack_history::fault_detail::FaultDetail;
 use wrack_history::figure::Figure;
 use wrack_history::gameday::Standing;
 use wrack_history::gate::Unit;
 use wrack_history::run::{ChartData, RESULT_FORMAT, Run, Slo};
 use wrack_history::slo_terms::SloTerms;
 use wrack_history::{Fact, FactRecord, Judgement, MetricId, Seed, SmolStr, shell};
-use wrack_scenario::{Expectation, Objective};
+use wrack_scenario::{Expectation, Objective, Scenario};
 use wrack_sim::TraceLevel;
 use wrack_sim::driver::{Doubt, Refusal};
 
@@ -115,6 +117,7 @@ pub(crate) fn describe_with_figures(
         is_barely_tested: has_untested,
         ..Run::default()
     };
+    omit_unused_spares(scenario, &mut run);
     account::open(scenario, &mut run, is_whole);
     // A costly run can bring a trace unasked. Its cause would otherwise need one more run.
     if request.trace > TraceLevel::Hash || !recording.trace.events.is_empty() {
@@ -199,6 +202,33 @@ fn mention_stalls(objectives: &[Objective], slos: &mut [Slo]) {
             && matches!(objective.metric, MetricId::Latency | MetricId::ServiceTime)
         {
             slo.observed += "; this includes thread stalls that Wrack injected to find races";
+        }
+    }
+}
+
+/// A fault at a service also covers the nodes that a rollout or an autoscaler could add. Those that never ran get no mention.
+fn omit_unused_spares(scenario: &Scenario, run: &mut Run) {
+    let Some((architecture, graph)) = scenario.architecture.as_ref().zip(run.call_graph.as_ref())
+    else {
+        return;
+    };
+    let spares = architecture
+        .parts
+        .iter()
+        .flat_map(|part| part.nodes.clone().filter(|node| part.starts_as_spare(*node)));
+    let mut unused = Vec::from_iter(spares);
+    if unused.is_empty() {
+        return;
+    }
+    for link in graph.calls.iter().flat_map(|log| &log.samples).filter_map(|call| call.link) {
+        unused.retain(|node| !link.contains(node));
+    }
+    let is_used = |name: &SmolStr| unused.iter().all(|node| run.nodes[usize::from(*node)] != *name);
+    for fault in run.faults.iter_mut().filter(|fault| !is_action(&fault.kind)) {
+        if let FaultDetail::Nodes { members, .. } = &mut fault.detail
+            && members.servers.iter().any(is_used)
+        {
+            members.servers.retain(is_used);
         }
     }
 }

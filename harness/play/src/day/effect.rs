@@ -18,6 +18,8 @@ pub struct ActionEffect {
     pub removes_cause: bool,
     /// Whether the comparison leaves out the later actions, because they hide its effect.
     pub is_masked: bool,
+    /// Whether the comparison is of this action alone, because others did the same harm at the same time.
+    pub is_shared: bool,
     /// The costs that it clearly changed.
     pub differences: Vec<String>,
 }
@@ -55,7 +57,13 @@ impl ActionEffect {
             (Impact::Harmed, false) => "Made it worse",
             (Impact::None, false) => return "No clear effect".into(),
         };
-        let scope = if self.is_masked { " (before later actions hid its effect)" } else { "" };
+        let scope = match self {
+            Self { is_masked: true, .. } => " (before later actions hid its effect)",
+            Self { is_shared: true, .. } => {
+                " (measured alone, because other actions overlapped it)"
+            }
+            _ => "",
+        };
         format!("{word}{scope}: {}", self.differences.join(", "))
     }
 }

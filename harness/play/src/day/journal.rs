@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 use wrack_reports::play::Moment;
 
-use super::Sender;
 use super::diagnosis::Diagnosis;
+use super::{FACILITATOR, Sender};
 
 /// Later looks are not recorded, so that a session stays small.
 const LOOKS_MAX: usize = 1_000;
@@ -106,6 +106,7 @@ impl Journal {
         use EntryKind::{Acknowledged, Acted, Diagnosed, Looked, Noted};
         self.entries
             .iter()
+            .filter(|entry| entry.player != FACILITATOR)
             .find(|entry| matches!(entry.kind, Acknowledged | Looked | Acted | Diagnosed | Noted))
     }
 }

@@ -4,7 +4,7 @@ use wrack_history::action::ActionKind;
 use wrack_history::action::outcome::ActionStatus;
 use wrack_history::sort::OrderBy;
 use wrack_plain_text::fault::outcome;
-use wrack_reports::play::{Facilitation, Head, History, HistoryRow, Notes, Role, clock};
+use wrack_reports::play::{Button, Facilitation, Head, History, HistoryRow, Notes, Role, clock};
 use wrack_scenario::{Playlist, Step};
 
 use super::journal::EntryKind;
@@ -58,19 +58,23 @@ pub(super) fn response(
 
 fn head(playlist: &Playlist, index: usize, live: &LiveStep, sender: Sender<'_>) -> Head {
     let mut buttons = Vec::new();
-    if live.record.journal.first_response().is_none() {
+    if sender.role != Role::Facilitator && live.record.journal.first_response().is_none() {
         buttons.push(
             Command::Acknowledge.button("Acknowledge", "Records that you have seen the incident."),
         );
     }
+    let is_under_way = live.is_timed(sender.mode) && live.record.journal.has_begun();
+    let question = is_under_way.then_some("Leave this step? It stops for everybody.");
     if sender.can_change_step() && index > 0 {
-        buttons.push(Command::Step { index: index - 1 }.button("Previous step", ""));
+        buttons.push(Button {
+            question,
+            ..Command::Step { index: index - 1 }.button("Previous step", "")
+        });
     }
     if sender.can_change_step() && index + 1 < playlist.steps.len() {
-        buttons.push(
-            Command::Step { index: index + 1 }
-                .button("Next step", "Changes the step for everybody."),
-        );
+        let next = Command::Step { index: index + 1 }
+            .button("Next step", "Changes the step for everybody.");
+        buttons.push(Button { question, ..next });
     }
     let advice = if live.is_revealed() {
         "This is the debrief: what you try now does not change the post-mortem."
@@ -107,8 +111,9 @@ fn history(live: &LiveStep, role: Role) -> History {
     };
     let action = |(index, timed): (usize, &TimedMove)| {
         let can_end = live.stage.with_end(moves, index, live.now_ns()).is_ok();
-        let buttons =
-            Vec::from_iter(can_end.then(|| Command::End { index }.button("Undo it now", "")));
+        let end = can_end.then(|| Command::End { index }.button("Undo it now", ""));
+        let cancel = live.can_cancel(timed).then(|| Command::Undo { index }.button("Cancel", ""));
+        let buttons = Vec::from_iter(end.into_iter().chain(cancel));
         let row = HistoryRow {
             time: clock(timed.at_ns),
             text: signed(live.stage.title(&timed.what), &timed.player),
@@ -189,10 +194,12 @@ fn facilitation(step: &Step, index: usize, live: &mut LiveStep, warnings: &[Stri
                 Command::Hint.button("Give the next hint", "Shows it on the team's page.")
             }),
         );
-        buttons.push(Command::Reveal.button(
+        let reveal = Command::Reveal.button(
             "Reveal the answer",
             "Ends the exercise, and shows the answer on this page only.",
-        ));
+        );
+        let question = Some("Reveal the answer? This ends the exercise, and cannot be undone.");
+        buttons.push(Button { question, ..reveal });
     } else if !live.is_shared() {
         buttons.push(Command::Share.button("Show the answer to the team", ""));
     }

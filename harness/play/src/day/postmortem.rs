@@ -76,7 +76,7 @@ pub struct PlayedStep {
 }
 
 impl Postmortem {
-    pub fn markdown(&self) -> String {
+    pub fn markdown(&self) -> wrack_reports::Illustrated {
         self.page().markdown()
     }
 

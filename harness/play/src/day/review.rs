@@ -52,12 +52,17 @@ pub(super) fn played(
         let before = journal.entries().iter().take_while(|entry| entry.kind != EntryKind::Revealed);
         before.filter(move |entry| entry.kind == kind)
     };
-    let diagnosed = blind(EntryKind::Diagnosed).last();
-    let finding = diagnosed.map_or(Finding::Missing, |entry| {
+    let check = |entry: &Entry| {
         let Some(diagnosis) = &entry.diagnosis else { return Finding::Unchecked };
         let earlier = injected.iter().filter(|timed| timed.at_ns <= entry.at_ns);
         diagnosis.check(causes, &Vec::from_iter(earlier.filter_map(|it| of_injected(&it.what))))
-    });
+    };
+    // The first correct diagnosis counts, whatever other players record afterwards.
+    let first = |finding| blind(EntryKind::Diagnosed).find(|entry| check(entry) == finding);
+    let diagnosed = first(Finding::Right)
+        .or_else(|| first(Finding::Injected))
+        .or_else(|| blind(EntryKind::Diagnosed).last());
+    let finding = diagnosed.map_or(Finding::Missing, check);
     let titled = |moves: &[TimedMove]| {
         moves.iter().map(|timed| (timed.at_ns, stage.title(&timed.what))).collect()
     };

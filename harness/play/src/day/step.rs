@@ -178,6 +178,7 @@ impl LiveStep {
             Command::Time(command) => return self.move_clock(command, sender),
             Command::Act(what) => return self.act(what, sender),
             Command::End { index } => return self.end(index, sender),
+            Command::Undo { index } => return self.cancel(index, sender),
             Command::Diagnose { text, component, kind } => {
                 return self.diagnose(
                     &text,
@@ -257,6 +258,22 @@ impl LiveStep {
         let title = self.stage.title(&self.record.moves[index].what);
         let kind = if is_fault { EntryKind::Injected } else { EntryKind::Acted };
         self.log(kind, format!("Undo “{title}”"), sender);
+        Ok(())
+    }
+
+    /// Whether an action can still be called off. A rerun of real programs cannot take one out again.
+    pub fn can_cancel(&self, timed: &TimedMove) -> bool {
+        self.stage.programs.is_none() && self.now_ns() < self.stage.effect_ns(timed)
+    }
+
+    fn cancel(&mut self, index: usize, sender: Sender<'_>) -> Result<(), Refusal> {
+        let mut moves = self.record.moves.clone();
+        if !moves.get(index).is_some_and(|timed| self.can_cancel(timed)) {
+            return Err("It is too late to cancel that.".into());
+        }
+        let title = self.stage.title(&moves.remove(index).what);
+        self.replay(moves)?;
+        self.log(EntryKind::Acted, format!("Cancel “{title}”"), sender);
         Ok(())
     }
 

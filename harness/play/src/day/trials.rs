@@ -109,8 +109,8 @@ impl Trials {
 
     /// Judges the action with this index by the run without it.
     ///
-    /// Of two actions that do the same, neither is needed. The first one then gets the credit, or the blame. An action that
-    /// helped also keeps its credit if a later one would have done better alone.
+    /// Of two actions that do the same, neither is needed. The first one then gets the credit, but both get the blame. An
+    /// action that helped also keeps its credit if a later one would have done better alone.
     pub fn effect(
         &mut self,
         stage: &Stage,
@@ -137,6 +137,15 @@ impl Trials {
                 without = before;
             }
         }
+        let mut is_shared = false;
+        if with.since(&without).0 == Impact::None {
+            let alone = self.run(stage, &selected(&|other| other == index))?.score;
+            let idle = self.run(stage, &selected(&|_| false))?.score;
+            is_shared = alone.since(&idle).0 == Impact::Harmed;
+            if is_shared {
+                (with, without, is_masked) = (alone, idle, false);
+            }
+        }
         let (impact, differences) = with.since(&without);
         let changes_release = stage.action_kind(&timed.what) == Some(ActionKind::RollBack)
             || stage.offered(&timed.what).is_some_and(|action| action.keys.contains_key(VARIANT));
@@ -149,6 +158,7 @@ impl Trials {
             removes_cause: trial.have_repaired[index]
                 || changes_release && matches!(impact, Impact::Helped | Impact::Mixed),
             is_masked,
+            is_shared,
             differences,
         })
     }

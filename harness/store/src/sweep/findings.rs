@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::path::Path;
 
+use wrack_history::duration::MILLISECOND;
 use wrack_history::sort::OrderBy;
 use wrack_history::{Run, Seed};
 use wrack_plain_text::{cause, summary, text};
@@ -33,6 +34,7 @@ pub fn all(folder: &Path, report: &Report, plan: &Plan) -> Vec<SweepFinding> {
             }),
         );
     }
+    let mut all = merged(all);
     all.order_by(|finding| {
         (
             finding.skipped,
@@ -42,6 +44,28 @@ pub fn all(folder: &Path, report: &Report, plan: &Plan) -> Vec<SweepFinding> {
         )
     });
     all
+}
+
+/// Findings that share their seeds, their time and their cause are one bug, such as the tests that one outage fails.
+fn merged(findings: Vec<SweepFinding>) -> Vec<SweepFinding> {
+    let is_one_bug = |one: &SweepFinding, other: &SweepFinding| {
+        let (first, second) = one.example.as_ref().zip(other.example.as_ref())?;
+        Some(
+            (&one.seeds, one.expected, one.skipped)
+                == (&other.seeds, other.expected, other.skipped)
+                && first.result == second.result
+                && first.at_ns?.abs_diff(second.at_ns?) < MILLISECOND
+                && first.cause.as_ref()? == second.cause.as_ref()?,
+        )
+    };
+    let mut distinct: Vec<SweepFinding> = Vec::new();
+    for finding in findings {
+        match distinct.iter_mut().find(|lead| is_one_bug(lead, &finding) == Some(true)) {
+            Some(lead) => lead.with.extend([finding.title].into_iter().chain(finding.with)),
+            None => distinct.push(finding),
+        }
+    }
+    distinct
 }
 
 /// Whether a run misses an SLO that it should meet, and that no run in the tally has missed. A sweep stores such a run,
@@ -182,6 +206,7 @@ fn example(
     Some(SweepExample {
         other_seed: Some(run.whole_seed()).filter(|seed| *seed != finding.smallest),
         anomaly: summary::finding(anomaly),
+        at_ns: anomaly.at_ns,
         cause: cause::of(run, anomaly).map(|cause| cause.account.clone()),
         result,
     })

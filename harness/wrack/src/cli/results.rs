@@ -144,4 +144,6 @@ pub enum ExportKind {
     Csv,
     /// A trace for ui.perfetto.dev: a track for each node, with messages as flows
     Perfetto,
+    /// The verdict of a run or the answer of a comparison, with its charts as SVG and PNG files beside it
+    Markdown,
 }

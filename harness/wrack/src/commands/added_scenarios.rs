@@ -16,6 +16,8 @@ use crate::source::Source;
 const VERDICTS_PER_MILLION: u32 = 500_000;
 /// A violation that the file expects may need its own conditions, which random faults disturb.
 const EXPECTED_PER_MILLION: u32 = 10_000;
+/// The time that a system gets to recover from random faults.
+const QUIET_NS: u64 = 40 * SECOND;
 /// The time before a primary crashes, and the time that it stays down after its store should have failed over.
 const FAILOVER_MARGIN_NS: u64 = 5 * SECOND;
 
@@ -84,11 +86,21 @@ fn without_slos(scenario: &Scenario) -> Vec<String> {
 fn random_faults(scenario: &Scenario) -> Vec<String> {
     let mut settings = vec!["swarm.absent=70%".to_owned()];
     // Requests must often meet on one key to break a promise.
-    for (key, value) in [("workload.keys", "20"), ("phases.faults", "20s"), ("phases.quiet", "40s")]
-    {
+    for (key, value) in [("workload.keys", "20"), ("phases.faults", "20s")] {
         if scenario.is_default(key) {
             settings.push(format!("{key}={value}"));
         }
+    }
+    // A run that ends before a replica can be ready again says nothing about liveness.
+    let is_default = scenario.is_default("phases.quiet");
+    let quiet_ns = if is_default { QUIET_NS } else { scenario.phases.quiet_ns };
+    let parts = scenario.architecture.iter().flat_map(|architecture| &architecture.parts);
+    let ready_ns = parts.filter_map(|part| Some(part.service()?.ready_ns())).max().unwrap_or(0);
+    if ready_ns > quiet_ns / 2 {
+        settings
+            .push(format!("phases.quiet={}", duration::format(ready_ns + QUIET_NS.max(quiet_ns))));
+    } else if is_default {
+        settings.push(format!("phases.quiet={}", duration::format(QUIET_NS)));
     }
     settings
 }

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use wrack_history::Run;
 use wrack_runner::Catalogue;
+use wrack_store::sweep::{PLAN, Stored};
 
 use super::replay::in_full;
 use super::rerun::Rerun;
@@ -20,21 +21,42 @@ pub fn export(designs: &Catalogue, options: &cli::Export) -> Result<Exit, Failur
         return Err(Failure::usage("a trace for Perfetto is binary: add --out run.pftrace"));
     }
     memory::guard("export")?;
-    let run = results::read(&options.result)?;
+    let run = || results::read(&options.result);
     let traced = |run| with_trace(run, &options.result, designs);
     let bytes = match options.kind {
-        ExportKind::Openmetrics => wrack_reports::openmetrics(&run).into_bytes(),
-        ExportKind::Otlp => wrack_reports::otlp(&traced(run)).into_bytes(),
-        ExportKind::Grafana => wrack_reports::grafana(&run).into_bytes(),
-        ExportKind::Openslo => openslo(&run, designs)?.into_bytes(),
-        ExportKind::Csv => wrack_reports::csv(&run),
-        ExportKind::Perfetto => wrack_reports::perfetto(&traced(run)),
+        ExportKind::Markdown => return markdown(options),
+        ExportKind::Openmetrics => wrack_reports::openmetrics(&run()?).into_bytes(),
+        ExportKind::Otlp => wrack_reports::otlp(&traced(run()?)).into_bytes(),
+        ExportKind::Grafana => wrack_reports::grafana(&run()?).into_bytes(),
+        ExportKind::Openslo => openslo(&run()?, designs)?.into_bytes(),
+        ExportKind::Csv => wrack_reports::csv(&run()?),
+        ExportKind::Perfetto => wrack_reports::perfetto(&traced(run()?)),
     };
     match &options.out {
         Some(path) => output::write(path, Kind::Export, bytes)?,
         None => print_with(|to| to.write_all(&bytes))?,
     }
     Ok(Exit::AsExpected)
+}
+
+fn markdown(options: &cli::Export) -> Result<Exit, Failure> {
+    let Some(path) = &options.out else {
+        return Err(Failure::usage("the charts are files beside the page: add --out summary.md"));
+    };
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    let page = if options.result.join(PLAN).is_file() {
+        let Stored { plan, tallies, .. } = Stored::read(&options.result)?;
+        let grid = plan.grid.ok_or_else(|| {
+            Failure::input(format!(
+                "{} is a sweep, but no comparison: export one of its results",
+                options.result.display()
+            ))
+        })?;
+        wrack_reports::comparison_markdown(&grid.compare(&tallies), &stem)
+    } else {
+        wrack_reports::markdown(&results::read(&options.result)?, &stem)
+    };
+    output::write_illustrated(path, Kind::Export, &page).map(|()| Exit::AsExpected)
 }
 
 #[cfg(not(feature = "openslo"))]

@@ -43,7 +43,7 @@ pub fn review(designs: &Catalogue, options: &cli::Review) -> Result<Exit, Failur
         TableFormat::Json => {
             print(serde_json::to_string_pretty(&review).expect("it is plain data") + "\n")?
         }
-        TableFormat::Markdown => print(report::markdown(&review))?,
+        TableFormat::Markdown => print(report::markdown(&review).without_charts())?,
     }
     if options.open {
         output::browser::open(&page);

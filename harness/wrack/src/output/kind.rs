@@ -52,6 +52,8 @@ pub enum Kind {
     Scenario,
     /// An export in any format, so that a script can reuse one file for several formats.
     Export,
+    /// A chart as SVG or PNG.
+    Chart,
     /// A file that replaces nothing, such as a new scenario.
     New,
 }
@@ -119,8 +121,16 @@ impl Kind {
                 let is_csv = starts("operation,process,session,key,function,");
                 // The first track has the number 1, and is named after the scenario and the seed.
                 let is_perfetto = has("\x08\x01\x12") && has(",seed");
-                is_openmetrics || is_otlp || is_grafana || is_openslo || is_csv || is_perfetto
+                let is_markdown = starts("<!--wrackexport-->") || starts("#Post-mortem:");
+                is_markdown
+                    || is_openmetrics
+                    || is_otlp
+                    || is_grafana
+                    || is_openslo
+                    || is_csv
+                    || is_perfetto
             }
+            Self::Chart => has("wrackchart"),
             Self::Scenario | Self::New => false,
         }
     }
@@ -152,6 +162,7 @@ impl Kind {
             Self::Certificate => "a Wrack certificate",
             Self::Scenario => "an unedited scenario that Wrack generated",
             Self::Export => "a Wrack export",
+            Self::Chart => "a Wrack chart",
             Self::New => "an output of this command",
         }
     }

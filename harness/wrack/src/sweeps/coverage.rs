@@ -28,6 +28,9 @@ pub fn finish(
     if !lcov.is_empty() {
         output::write(&path, Kind::Coverage, lcov)?;
         lines.push(format!("all functions (an inlined call enters none): {}", path.display()));
+    } else if !is_verbose {
+        // Programs without debug information are mostly other people's servers.
+        lines.clear();
     } else if !listings.is_empty() {
         lines.push(format!("an inlined call enters no function; {LCOV} needs debug information"));
     }

@@ -17,10 +17,12 @@ mod keys;
 mod mixed;
 mod model;
 mod operated;
+mod pages;
 mod queues;
 mod restarts;
 mod review;
 mod slos;
+mod statements;
 mod timers;
 
 use std::ops::Range;

@@ -50,6 +50,9 @@ impl BreakerState {
         if !self.would_admit(process) {
             return None;
         }
+        if self.settings.is_some_and(|settings| !settings.has_trial) {
+            self.next_trial_ns.set(None);
+        }
         let is_trial = self.next_trial_ns.get().is_some();
         if is_trial {
             self.open(process);

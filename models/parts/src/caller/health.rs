@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::{GuessedKey, HealthCheck};
 use wrack_design_kit::declare::Task;
+use wrack_history::call_graph::RestraintReason;
 use wrack_sim::{NodeId, Reply};
 
 use super::Caller;
@@ -61,6 +62,11 @@ impl Caller<'_> {
                 process.log(|| format!("WARN {name} is out of rotation: its health checks fail"));
                 process.rely_on(GuessedKey::HealthSuccesses, link);
                 self.health.0.borrow_mut().insert(node);
+                process.deployment.record_restraint(
+                    process.id(),
+                    node,
+                    RestraintReason::HealthChecks,
+                );
                 contradictions = 0;
             } else if !is_healthy && contradictions == check.successes {
                 process.log(|| format!("{name} is back in rotation"));

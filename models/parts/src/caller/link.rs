@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 
 use smallvec::SmallVec;
 use wrack_architecture::{Balancing, Link, PartKind};
+use wrack_history::call_graph::RestraintReason;
 use wrack_history::digest::Digest;
 use wrack_sim::NodeId;
 use wrack_sim::client::RetryBudget;
@@ -154,6 +155,7 @@ impl InFlight<'_> {
         if self.pass.is_some_and(|pass| ejection.record(process, pass, is_ok, may_eject)) {
             let name = &process.architecture().nodes[id.index()];
             process.log(|| format!("WARN ejected {name} after repeated failures"));
+            process.deployment.record_restraint(process.id(), *id, RestraintReason::Ejection);
         }
     }
 }

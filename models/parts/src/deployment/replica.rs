@@ -11,6 +11,7 @@
 use std::cell::Cell;
 
 use wrack_architecture::{Part, Service};
+use wrack_history::call_graph::RestraintReason;
 use wrack_history::capacity::KillReason;
 use wrack_sim::NodeId;
 
@@ -166,7 +167,10 @@ impl Deployment {
     }
 
     pub(crate) fn report_readiness(&self, node: NodeId, is_passing: bool) {
-        self.replica(node).readiness.set(ProbeResult { is_passing, at_ns: self.true_ns.get() });
+        let result = ProbeResult { is_passing, at_ns: self.true_ns.get() };
+        if self.replica(node).readiness.replace(result).is_passing && !is_passing {
+            self.record_restraint(node, node, RestraintReason::Readiness);
+        }
     }
 
     pub(crate) fn report_liveness(&self, node: NodeId, is_passing: bool) {

@@ -1,6 +1,7 @@
 //! The mechanism behind a missed SLO, in words.
 
 use wrack_history::answer::SHED;
+use wrack_history::call_graph::RestraintReason;
 use wrack_history::capacity::Overload;
 use wrack_history::fault::ResolvedFault;
 use wrack_history::fault_detail::{FaultDetail, LinkEffect, NodeEffect};
@@ -75,6 +76,33 @@ fn sentence(run: &Run, slo: &Slo, mechanism: &Mechanism, is_first: bool) -> Opti
         ),
         Mechanism::EarlierCalls(wait) => format!("The calls before that {}.", path::fate(run, wait)),
         Mechanism::HealthChecks(wait) => format!("Their health checks {}.", path::fate(run, wait)),
+        Mechanism::OutOfRotation { part, replicas, from_ns, reason, needs } => {
+            out_of_rotation(part, *replicas, *from_ns, *reason, needs)
+        }
+        Mechanism::NoRetryBudget { caller, callee, denied, failed } => format!(
+            "{} did not retry {} of its {} to {}, because its retry budget was used up.",
+            text::label(caller),
+            text::count(*denied),
+            text::counted(*failed, "failed calls"),
+            text::label(callee)
+        ),
+        Mechanism::FailedCalls { caller, callee, error, failed, calls } => format!(
+            "{} of {} from {} to {} failed ({}).",
+            text::count(*failed),
+            text::counted(*calls, "calls"),
+            text::label(caller),
+            text::label(callee),
+            error.words()
+        ),
+        Mechanism::RepeatedCalls { caller, callee, repeats } => format!(
+            "{} called {} again for the same request or event {}.",
+            text::label(caller),
+            text::label(callee),
+            text::counted(*repeats, "times")
+        ),
+        Mechanism::ReplicaLag { store, lag_ns } => {
+            format!("The replicas of {} are set to lag by {}.", text::label(store), duration(*lag_ns))
+        }
         Mechanism::StaleHits { count } => format!(
             "Caches answered {} with values that a write had already replaced.",
             text::counted(*count, "reads")
@@ -291,6 +319,31 @@ fn sentence(run: &Run, slo: &Slo, mechanism: &Mechanism, is_first: bool) -> Opti
             )
         }
     })
+}
+
+fn out_of_rotation(
+    part: &str,
+    replicas: u32,
+    from_ns: u64,
+    reason: RestraintReason,
+    needs: &[SmolStr],
+) -> String {
+    let what = match reason {
+        RestraintReason::HealthChecks => "failed health checks",
+        RestraintReason::Readiness => "failed readiness probes",
+        RestraintReason::Ejection | RestraintReason::RetryBudget => "ejections after failed calls",
+    };
+    let mut sentence = format!(
+        "From {} on, {what} took {} of {} out of rotation at least once",
+        duration(from_ns),
+        text::counted(replicas.into(), "replicas"),
+        text::label(part)
+    );
+    if !needs.is_empty() {
+        let needs = Vec::from_iter(needs.iter().map(|name| text::label(name)));
+        sentence += &format!("; these checks call {}", text::list(&needs));
+    }
+    sentence + "."
 }
 
 fn retry_layers(layers: &[RetryLayer], callee: &str) -> String {

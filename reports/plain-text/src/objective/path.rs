@@ -20,7 +20,18 @@ pub(super) fn sentence(run: &Run, path: &PathSummary, is_first: bool) -> String 
     let (noun, plural) = nouns(&path.subject);
     let refusal = path.refusal.as_ref().map(|refusal| failure(run, refusal));
     let Some(longest) = path.waits.first() else {
-        let refusal = refusal.unwrap_or_default();
+        let refusal = match &path.refusal {
+            Some(Wait { kind: WaitKind::Rejected(reason), node, .. })
+                if path.has_other_refusers =>
+            {
+                let who = match run.service_map {
+                    Some(_) => format!("a replica of {}", part(run, *node)),
+                    None => format!("{} or another node", text::node(run, *node)),
+                };
+                format!("{who} answered \"{}\"", text::label(reason))
+            }
+            _ => refusal.unwrap_or_default(),
+        };
         return match (is_first, path.is_majority) {
             (true, true) => format!("For most {plural}, {refusal}."),
             (true, false) => format!("For many {plural}, {refusal}."),

@@ -4,10 +4,10 @@ use askama::Template;
 use wrack_history::duration::MILLISECOND;
 
 use crate::gameday::dashboard::{Chart, Intervals, Line};
-use crate::graph::Graph;
 use crate::graph::axis::Axis;
 use crate::graph::scale::{Quantity, Scale, signed};
 use crate::graph::series::Series;
+use crate::graph::{ChartFile, Graph};
 
 /// A chart with its title.
 #[derive(Template)]
@@ -43,6 +43,10 @@ impl Plot {
         let values = lines.iter().flat_map(|(line, _)| &line.values).flatten().copied();
         let scale = Scale::halves(signed(values.fold(lowest_top(chart), u64::max)), chart.quantity);
         Self::draw(chart, lines, Graph::new(name(chart), axis.clone(), scale))
+    }
+
+    pub(crate) fn into_file(self, name: String) -> ChartFile {
+        ChartFile { name, title: self.title.into(), graph: self.graph }
     }
 
     fn draw(chart: &Chart, lines: &[(&Line, Intervals)], mut graph: Graph) -> Self {

@@ -22,6 +22,8 @@ pub struct Button {
     /// What it does and how long that takes, as a tooltip.
     pub note: String,
     pub command: String,
+    /// What the page asks before it sends the command.
+    pub question: Option<&'static str>,
 }
 
 /// A slider that sends one of its values.

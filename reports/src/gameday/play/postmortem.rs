@@ -72,7 +72,7 @@ pub struct Moment {
 }
 
 impl PostmortemPage<'_> {
-    pub fn markdown(&self) -> String {
+    pub fn markdown(self) -> crate::Illustrated {
         markdown::document(self)
     }
 }

@@ -7,16 +7,18 @@ pub(crate) mod marked;
 mod parts;
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use askama::Template;
 use wrack_history::Run;
 use wrack_history::service_map::{CallHealth, SLOW_FACTOR, ServiceMap};
 use wrack_plain_text::calls::{is_notable, outcome};
+use wrack_plain_text::objective;
 
 use super::track::{Binding, Bindings, Track};
 use super::{active_faults, fault_list, moment};
 use crate::html::context::RunContext;
-use crate::{summary, text};
+use crate::{cause, summary, text};
 use calls::CallView;
 use drawing::{Drawing, LABEL_WIDTH};
 use parts::PartView;
@@ -53,7 +55,10 @@ pub(crate) fn view(context: &RunContext<'_>) -> Option<ServiceMapView> {
     let run = context.run;
     let map = run.service_map.as_deref().filter(|map| map.length_ns() > 0)?;
     let faults = active_faults(run);
-    let at_ns = worst_moment(map).unwrap_or_else(|| calm_moment(run, map));
+    let at_ns = blamed_time(run)
+        .and_then(|time| worst_moment(map, time))
+        .or_else(|| worst_moment(map, 0..=u64::MAX))
+        .unwrap_or_else(|| calm_moment(run, map));
     let mut bindings = Bindings::new(at_ns);
     let parts = map.parts.iter().map(|part| PartView::new(run, map, part, &faults, &mut bindings));
     let parts = Vec::from_iter(parts);
@@ -81,15 +86,30 @@ pub(crate) fn view(context: &RunContext<'_>) -> Option<ServiceMapView> {
     })
 }
 
-/// The middle of the interval with the most trouble; `None` if no call was ever failing or slow.
-fn worst_moment(map: &ServiceMap) -> Option<u64> {
+/// The time of the fault that the headline blames.
+fn blamed_time(run: &Run) -> Option<RangeInclusive<u64>> {
+    let position = match summary::first_anomaly(run) {
+        Some(anomaly) => {
+            usize::try_from(*cause::of(run, anomaly)?.faults.last()?).ok()?.checked_sub(1)?
+        }
+        None => run.picture.blame(objective::leading_miss(run)?)?.fault()?,
+    };
+    let fault = run.faults.get(position)?;
+    Some(fault.injected_ns?..=fault.healed_ns.unwrap_or(u64::MAX))
+}
+
+/// The middle of the interval with the most trouble in a time; `None` if no call was failing or slow then.
+fn worst_moment(map: &ServiceMap, time: RangeInclusive<u64>) -> Option<u64> {
     let trouble = |index: usize| -> u64 {
         let all = map.calls.iter().map(|call| &call.intervals[index]);
         let troubled = all.filter(|stats| stats.health() != CallHealth::Healthy);
         troubled.map(|stats| stats.per_million(2 * stats.failed + stats.slow)).sum()
     };
     let moments = map.intervals().map(|(from_ns, length_ns)| from_ns + length_ns / 2);
-    let scored = moments.enumerate().map(|(index, ns)| (trouble(index), ns));
+    let scored = moments
+        .enumerate()
+        .filter(|(_, ns)| time.contains(ns))
+        .map(|(index, ns)| (trouble(index), ns));
     let (worst, ns) = scored.max()?;
     (worst > 0).then_some(ns)
 }

@@ -1,6 +1,6 @@
 //! The panels of a comparison: its answer, its curves or heat maps, and each point with its runs.
 
-mod curve;
+pub(crate) mod curve;
 mod grid;
 
 use askama::Template;
@@ -17,8 +17,6 @@ use crate::text;
 
 /// With more columns, a heat map takes the whole width.
 const NARROW_COLUMNS_MAX: usize = 5;
-/// Up to this number, the points of two keys also stand side by side.
-const SIDE_BY_SIDE_MAX: usize = 8;
 /// Up to this number, each configuration has a row in the first table. A larger grid is a matrix.
 const ROWS_MAX: usize = 12;
 
@@ -112,11 +110,6 @@ pub(super) fn panels(sweep: &Sweep, comparison: &Comparison) -> Vec<Panel> {
     let story = Story { story: &comparison.story, notes: words::notes(comparison) };
     panels.push(Panel::new("story", "What was tested", Audience::Executive, story));
     panels.extend(findings::changes(sweep));
-    if has_one_axis || comparison.points.len() <= SIDE_BY_SIDE_MAX {
-        let grid =
-            Panel::new("grid", "Full grid", Audience::OnCall, grid::side_by_side(comparison));
-        panels.push(grid.counted("median and p5 to p95; darker grey is worse").folded());
-    }
     if !metrics.is_empty() {
         let charts = charts(comparison, &metrics);
         panels.push(Panel::new("metrics", "Metrics in detail", Audience::OnCall, charts).folded());
@@ -165,7 +158,9 @@ fn chart(comparison: &Comparison, name: &str) -> Chart {
     };
     // The shades of a heat map tell its differences.
     let ranking = words::ranking(comparison, name)
-        .filter(|it| comparison.axes.len() == 1 || it.worse.is_empty());
+        .filter(|it| comparison.axes.len() == 1 || it.worse.is_empty())
+        // A note says once that there are too few seeds.
+        .filter(|it| !it.worse.is_empty() || !words::has_too_few_seeds(comparison));
     let difference = ranking.map(|it| words::difference(comparison, it));
     Chart { name: heading(name), bound: bound(comparison, name), drawing, difference }
 }

@@ -4,7 +4,7 @@ use wrack_history::comparison::{Comparison, Point, Ranking, has_solution};
 use wrack_history::gameday::Standing;
 
 use super::selection::{Selection, Thresholds};
-use super::{configuration_name, guarantees, metrics, missed_seeds, seeds_min};
+use super::{configuration_name, guarantees, metrics, missed_seeds};
 use crate::text;
 
 /// One sentence that says which configurations pass. It says "only" if all others are known to fail.
@@ -125,9 +125,6 @@ pub(crate) fn difference(comparison: &Comparison, ranking: &Ranking) -> String {
     let name = configuration_name(comparison, best);
     let distribution = best.metric(&ranking.metric).and_then(|metric| metric.distribution);
     match ranking.worse[..] {
-        [] if seeds_min(comparison) < comparison.seeds_needed => {
-            "too few seeds to rank the configurations".into()
-        }
         [] if distribution.is_some_and(|all| all.median.at_least) => {
             "only lower bounds, which cannot be compared".into()
         }

@@ -103,7 +103,7 @@ fn table(comparison: &Comparison, metrics: &[&MetricSummary]) -> Document {
 }
 
 /// `77.2% MISSED`, or `99.5% MISSED*` if only some seeds missed the SLO.
-fn median(point: &Point, name: &str) -> Line {
+pub(crate) fn median(point: &Point, name: &str) -> Line {
     let Some(metric) = point.metric(name) else { return "–".into() };
     let mut value = metric
         .distribution

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wrack_history::comparison::{Comparison, Point};
 
 use super::selection::Selection;
-use super::{guarantees, metrics, ranking, seeds_min};
+use super::{guarantees, has_too_few_seeds, metrics, ranking};
 use crate::text;
 
 const POINT_NOTES_MAX: usize = 8;
@@ -15,7 +15,7 @@ const IDENTICAL_SETS_MAX: usize = 2;
 pub(crate) fn notes(comparison: &Comparison) -> Vec<String> {
     let mut notes = comparison.notes.clone();
     let needed = comparison.seeds_needed;
-    if seeds_min(comparison) < needed {
+    if has_too_few_seeds(comparison) {
         notes.push(format!("run at least {needed} seeds to show that a difference is significant"));
     }
     if metrics(comparison).iter().all(|metric| metric.objective.is_none()) {

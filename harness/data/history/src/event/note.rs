@@ -83,6 +83,13 @@ pub enum Note {
         /// Their number in the smoke test.
         count: u64,
     },
+    /// A member asks for events again and again without waiting for them, which makes a run expensive.
+    BusyPolling {
+        /// The name of the member.
+        member: SmolStr,
+        /// How often it asked.
+        polls: u64,
+    },
     /// Wrack stalled threads in a run with SLOs.
     StallsAffectMetrics,
     /// A disk was full in real time, where Wrack cannot see whether that made a call fail.
@@ -133,6 +140,7 @@ impl Note {
             | Self::TestsSkipped { .. }
             | Self::RecoveredDuringPause { .. }
             | Self::StallsAffectMetrics
+            | Self::BusyPolling { .. }
             | Self::UnevenLoad { .. }
             | Self::DefaultTimeout { .. }
             | Self::PromisesNotChecked { .. }
@@ -162,6 +170,7 @@ impl Note {
             Self::RecoveredDuringPause { .. } => "recovered during a pause",
             Self::StallsAffectMetrics => "stalls affect metrics",
             Self::FailedWritesNotCounted => "failed writes not counted",
+            Self::BusyPolling { .. } => "busy polling",
             Self::CasNotMeasured => "cas not measured",
             Self::OneMemberServesReads => "one member serves reads",
         }

@@ -3,6 +3,7 @@
 //! During an outage all operations may still end ok, because waiting clients neither fail nor send new
 //! requests. A random gap between two arrivals does not turn one failed request into an outage.
 
+use super::{Demand, Pacing, due};
 use crate::answer::is_served;
 use crate::duration::SECOND;
 use crate::event_order::{End, in_order};
@@ -52,13 +53,36 @@ pub fn outages(run: &Run, slow_ns: Option<u64>) -> Vec<Outage> {
     without(|one| is_served(one) || one.outcome == Outcome::Fail, run, slow_ns.unwrap_or(0))
 }
 
-/// The stretches in which clients ask and no operation ends ok, for a second and for longer than three usual operations.
+/// The downtime of a run, as all commands and pages report it.
+///
+/// Under an open load, these are the stretches of over a second in which every request that started was unsuccessful.
+/// Other clients send nothing while they wait, so their requests can all succeed in the end. For them, these are the stretches
+/// in which they ask and no operation ends ok, for a second and for longer than three usual operations.
 pub fn time_without_service(run: &Run) -> Vec<Outage> {
+    if Demand::pacing_of(run) == Some(Pacing::Open) {
+        return with_only_failures(run);
+    }
     let ok = run.history.operations.iter().filter(|one| one.is_ok());
     let mut times: Vec<u64> = ok.map(|one| one.complete.ns.saturating_sub(one.invoke.ns)).collect();
     let middle = times.len() / 2;
     let usual_ns = if times.is_empty() { 0 } else { *times.select_nth_unstable(middle).1 };
     without(is_served, run, usual_ns.saturating_mul(3))
+}
+
+fn with_only_failures(run: &Run) -> Vec<Outage> {
+    let counted = due(run).filter(|one| one.is_counted);
+    let mut requests = Vec::from_iter(counted.map(|one| (one.at_ns, one.is_served)));
+    requests.sort_unstable();
+    let last_ns = requests.last().map(|(ns, _)| *ns);
+    let outage = |failed: &[(u64, bool)]| {
+        let ((from_ns, _), (to_ns, _)) = (*failed.first()?, *failed.last()?);
+        let noticed_ns = from_ns.saturating_add(LEAST_NS);
+        let end_ns =
+            if Some(to_ns) == last_ns { run.phases.quiet_end_ns.max(to_ns) } else { to_ns };
+        let outage = Outage { from_ns, noticed_ns, to_ns: end_ns, operations: failed.len() as u64 };
+        (to_ns > noticed_ns).then_some(outage)
+    };
+    requests.split(|(_, is_served)| *is_served).filter_map(outage).collect()
 }
 
 fn without(is_response: fn(&Operation) -> bool, run: &Run, least_ns: u64) -> Vec<Outage> {
@@ -142,7 +166,8 @@ impl Waiting {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::served::testing::{NEVER, history};
+    use crate::served::Patience;
+    use crate::served::testing::{NEVER, Row, history};
 
     /// Operations as start, end and outcome, in tenths of a second; outages as start, end and count.
     fn check(operations: &[(u64, Option<u64>, Outcome)], expected: &[(u64, u64, u64)]) {
@@ -164,6 +189,29 @@ mod tests {
         let (ok, fail) = (Outcome::Ok, Outcome::Fail);
         check(&[(0, Some(1), ok), (2, Some(90), ok), (3, Some(91), ok)], &[(2, 90, 2)]);
         check(&[(2, Some(90), ok), (3, Some(9), fail)], &[(9, 90, 1)]);
+    }
+
+    #[test]
+    fn under_an_open_load_downtime_goes_by_when_requests_started() {
+        let downtime = |rows: Vec<Row>| {
+            let clients = vec![Patience { timeout_ns: 9 * SECOND, deadline_ns: 9 * SECOND }];
+            let demand = Demand { pacing: Pacing::Open, clients, from_ns: 0, backlog: None };
+            let run =
+                Run { history: history(rows), demand: Some(demand), clients: 1, ..Run::default() };
+            Vec::from_iter(
+                time_without_service(&run)
+                    .iter()
+                    .map(|one| (one.from_ns / SECOND, one.to_ns / SECOND)),
+            )
+        };
+        let request =
+            |second: u64, ms, outcome| (0, "read", second * 1_000, second * 1_000 + ms, outcome);
+        let slow = (0..8).map(|second| request(second, 4_000, Outcome::Ok));
+        assert_eq!(downtime(slow.collect()), []);
+        // The late answer to the first request does not split the outage.
+        let failed = (1..7).map(|second| request(second, 10, Outcome::Fail));
+        let served = [request(0, 3_500, Outcome::Ok), request(7, 10, Outcome::Ok)];
+        assert_eq!(downtime(failed.chain(served).collect()), [(1, 6)]);
     }
 
     #[test]

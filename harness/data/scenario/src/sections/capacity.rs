@@ -136,7 +136,10 @@ impl Scenario {
     pub fn lacks_capacity(&self) -> bool {
         let mut parts = self.architecture.iter().flat_map(|architecture| &architecture.parts);
         if parts.any(|part| {
-            part.admission.workers.is_some() || part.admission.rate_per_kilosecond.is_some()
+            let admission = &part.admission;
+            admission.workers.is_some()
+                || admission.rate_per_kilosecond.is_some()
+                || admission.millicores.is_some()
         }) {
             return false;
         }

@@ -43,6 +43,8 @@ impl Visit {
             *other != call
                 && flow[*other].sent == flow[call].sent
                 && flow[*other].kind == flow[call].kind
+                // Parallel calls to different parts of an architecture ask different things.
+                && flow.timeline.part_of(flow[*other].to) == flow.timeline.part_of(flow[call].to)
         };
         self.calls.iter().any(is_twin)
     }

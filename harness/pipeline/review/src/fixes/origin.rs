@@ -5,6 +5,7 @@ use std::path::Path;
 use toml::de::{DeTable, DeValue};
 use toml::{Spanned, Table};
 use wrack_history::duration;
+use wrack_history::gate::ImportedValue;
 use wrack_reports::review::{Change, Origin};
 use wrack_scenario::{Scenario, architecture_file, without_imports};
 
@@ -15,11 +16,29 @@ pub(super) fn change(written: &Scenario, setting: &Setting) -> Change {
     // A scenario's own keys take precedence over those of the file that it builds on.
     let places = shared_file(written).into_iter().chain([own]);
     let places = places.filter_map(|(file, text)| locate(&file, &text, setting));
-    Change {
-        key: setting.path.join("."),
-        value: setting.value.to_string(),
-        origin: places.max_by_key(|(depth, _)| *depth).map(|(_, origin)| origin),
+    let mut origin = places.max_by_key(|(depth, _)| *depth).map(|(_, origin)| origin);
+    if let Some(Origin::Configuration { file, key, .. }) = &mut origin
+        && let Some(field) = field_in_manifest(&setting.path.get(2..).unwrap_or_default().join("."))
+        && let Some(value) = imported(written, &setting.path[1], field)
+    {
+        *file = format!("{}:{}", value.file, value.line);
+        if value.text.is_none() && field.starts_with(&value.name) && value.name != field {
+            *key = format!("add a {}, with {key}", value.name);
+        }
     }
+    Change { key: setting.path.join("."), value: setting.value.to_string(), origin }
+}
+
+/// What Wrack has read of a field in the workload with a service's name, or else of the nearest table around that field.
+fn imported<'a>(written: &'a Scenario, service: &str, field: &str) -> Option<&'a ImportedValue> {
+    let is_own = |value: &&ImportedValue| {
+        ["Deployment", "StatefulSet"].iter().any(|kind| value.owner == format!("{kind}/{service}"))
+    };
+    let own = written.imported_values.iter().filter(is_own);
+    let around = own.clone().filter(|value| field.starts_with(&value.name));
+    around
+        .max_by_key(|value| value.name.len())
+        .or(own.clone().find(|value| value.name == "resources.limits.cpu"))
 }
 
 /// The path and the text of the file on which a scenario builds.

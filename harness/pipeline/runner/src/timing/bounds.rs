@@ -125,9 +125,10 @@ pub(crate) fn judge(
             let mut late = wrack_checkers::judge_late_progress(evidence, extended_ns);
             if late.verdict == Verdict::Unknown {
                 let short = || {
-                    "the run ended before the time limit was up: lengthen `quiet`, or set \
-                     `within`"
-                        .into()
+                    let limit = wrack_history::duration::format(extended_ns);
+                    format!(
+                        "the run ended before the time limit of {limit} was up: lengthen `quiet`, or set `within`"
+                    )
                 };
                 late.reason = Some(super::excuse(request, code, settings).unwrap_or_else(short));
             }

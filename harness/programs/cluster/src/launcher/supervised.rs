@@ -15,6 +15,7 @@ mod inputs;
 mod layout;
 mod library_path;
 mod logs;
+mod polling;
 pub(crate) mod power_failures;
 mod script;
 mod search_path;
@@ -224,6 +225,7 @@ fn perform<T: DeserializeOwned>(
     report.caveats.extend(loops.iter().map(|Loop { program, place, .. }| {
         Note::from(format!("{program} spins in {place}; the run was restarted to preempt it there"))
     }));
+    report.caveats.extend(polling::note(&report, &scenario.nodes));
     for input in &mut report.inputs {
         input.path =
             input.path.to_str().map_or(input.path.clone(), |it| layout.recognisable(it).into());

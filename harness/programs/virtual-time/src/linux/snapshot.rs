@@ -186,16 +186,20 @@ impl Snapshot {
         epolls.iter().try_for_each(|(id, epoll)| epoll.verify(opened.get(*id)))?;
         set_last_id(self.last_id.1)?;
         machine.file_status.changed.clear();
+        machine.file_status.first_changed.clear();
         machine.follow_restore(&renumbered)
     }
 
     /// Errors: the run has changed something that the next restore would not take back.
     pub(crate) fn verify_reusable(&self, machine: &Machine) -> io::Result<()> {
         let changed = &machine.file_status.changed;
-        if changed.iter().any(|(device, _)| machine.devices.contains(device)) {
-            return refuse(
-                "a run has changed a file of the machine, such as one in `{here}`; keep logs and state in `{data}`",
-            );
+        let devices = changed.iter().map(|(device, _)| device);
+        if let Some(device) = devices.filter(|device| machine.devices.contains(device)).min() {
+            let path = machine.file_status.first_changed.get(device);
+            let example = path.map_or("one in `{here}`".into(), |path| path.display().to_string());
+            return refuse(format!(
+                "a run has changed a file of the machine, such as {example}; keep logs and state in `{{data}}`"
+            ));
         }
         self.descriptions.verify_unchanged(|id| changed.contains(&id))
     }

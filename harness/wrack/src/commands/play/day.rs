@@ -1,5 +1,8 @@
 //! Opens a game day for `wrack play`: a written one, also on real programs, or one that Wrack generates.
 
+use std::fs;
+use std::path::Path;
+
 use wrack_play::{Day, Mode};
 use wrack_runner::Catalogue;
 use wrack_scenario::{Given, Scenario, Subject};
@@ -42,14 +45,16 @@ pub fn generated(
     let scenarios =
         files::read_for(vec![source], &designs.names(), Given::default(), &options.set.single()?)?;
     let scenario = &scenarios[0];
-    let seed = match &options.seed {
-        Some(seed) => seed.first,
+    let prefix = format!("{}-seed-", folder(&scenario.name, &scenario.hash));
+    let earlier = || latest_seed(&options.out, &prefix).filter(|_| !options.fresh);
+    let seed = match options.seed.as_ref().map(|seed| seed.first).or_else(earlier) {
+        Some(seed) => seed,
         None => {
             let random = getrandom::u32().map_err(|error| Failure::file("a random seed", error))?;
             (random % RANDOM_SEEDS).into()
         }
     };
-    let files = options.out.join(format!("{}-seed-{seed}", folder(&scenario.name, &scenario.hash)));
+    let files = options.out.join(format!("{prefix}{seed}"));
     let path = files.join("day.toml");
     if !path.exists() {
         errln!("Searching for incidents. To get the same ones again, add --seed {seed}.");
@@ -62,6 +67,15 @@ pub fn generated(
     }
     errln!("The day is in {}, which contains the answers.", path.display());
     open(designs, &Source::File(path), options)
+}
+
+/// The seed of the day that was last generated into a folder with this prefix, so that repeating a command continues it.
+fn latest_seed(out: &Path, prefix: &str) -> Option<u64> {
+    let days = fs::read_dir(out).ok()?.flatten().filter_map(|entry| {
+        let seed = entry.file_name().to_str()?.strip_prefix(prefix)?.parse().ok()?;
+        Some((entry.path().join("day.toml").metadata().ok()?.modified().ok()?, seed))
+    });
+    days.max().map(|(_, seed)| seed)
 }
 
 fn open(designs: &Catalogue, source: &Source, options: &Play) -> Result<(Game, String), Failure> {

@@ -108,7 +108,7 @@ async fn route(
         }
         (&Method::GET, Some("postmortem.md"), Role::Facilitator) => ok(
             "text/markdown; charset=utf-8",
-            with_session(server, |session| Ok(session.postmortem()?.markdown())).await?,
+            with_session(server, |session| session.postmortem_as_markdown()).await?,
         ),
         _ => Err((StatusCode::NOT_FOUND, "There is no such page.".into())),
     }

@@ -118,6 +118,17 @@ impl Session {
         }
     }
 
+    /// Also writes it beside the session, with its charts.
+    pub fn postmortem_as_markdown(&mut self) -> Result<String, String> {
+        let page = self.postmortem()?.markdown();
+        let path = self.path.with_file_name("postmortem.md");
+        match output::write_illustrated(&path, Kind::Export, &page) {
+            Ok(()) => errln!("The post-mortem is in {}, beside its charts.", path.display()),
+            Err(failure) => errln!("warning: {}", failure.message),
+        }
+        Ok(page.text)
+    }
+
     fn store(&mut self) -> Result<(), Failure> {
         let game = match &self.game {
             Game::Sandbox(sandbox) => Record::Sandbox(sandbox.record()),

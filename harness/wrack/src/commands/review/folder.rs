@@ -34,6 +34,10 @@ pub const FILES: [(&str, Kind); 5] = [
 /// Deletes the results of an earlier review, except for scenarios that somebody has edited.
 pub(super) fn clear(out: &Path) -> Result<(), Failure> {
     FILES[1..].iter().try_for_each(|(name, kind)| output::remove(&out.join(name), *kind))?;
+    let files = fs::read_dir(out).into_iter().flatten().flatten();
+    let mut charts =
+        files.filter(|entry| entry.file_name().to_string_lossy().starts_with("finding-"));
+    charts.try_for_each(|entry| output::remove(&entry.path(), Kind::Chart))?;
     let findings = fs::read_dir(out.join(FINDINGS)).into_iter().flatten().flatten();
     let mut scenarios = findings.map(|entry| entry.path()).chain([out.join(FIXED)]);
     scenarios.try_for_each(|path| output::remove(&path, Kind::Scenario))
@@ -55,7 +59,11 @@ pub(super) fn write(out: &Path, written: &Scenario, reviewed: Reviewed) -> Resul
         write_scenario(&out.join(FIXED), &format!("{heading}{keys}"))?;
     }
     output::write_page(&out.join(PAGE), &report::html(&review), Stylesheet::Review)?;
-    output::write(&out.join(MARKDOWN), Kind::ReviewSummary, report::markdown(&review))?;
+    output::write_illustrated(
+        &out.join(MARKDOWN),
+        Kind::ReviewSummary,
+        &report::markdown(&review),
+    )?;
     output::write_json(&out.join(JSON), Kind::Review, &review)?;
     Ok(review)
 }

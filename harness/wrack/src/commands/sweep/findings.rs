@@ -7,7 +7,7 @@ use std::path::Path;
 use serde::Serialize;
 use wrack_history::{Anomaly, Run, Seed, SmolStr};
 use wrack_plain_text::document::{Document, Line, Tone};
-use wrack_plain_text::summary;
+use wrack_plain_text::{summary, text};
 use wrack_runs::tally::exits::ExitTally;
 
 use crate::commands::work::Spent;
@@ -15,6 +15,8 @@ use crate::exit::Failure;
 
 /// One line for each finding. Unlike the other files of a sweep, it depends on the machine.
 const FILE: &str = "findings.jsonl";
+/// The summary of the sweep has the others.
+const SHOWN_MAX: usize = 4;
 
 #[derive(Serialize)]
 pub struct Finding<'a> {
@@ -58,7 +60,8 @@ impl<'a> Finding<'a> {
         let found =
             Line::styled(Tone::Bad, "found").text(format!(": {name}, after {}", self.spent));
         let mut document = Document::from(found);
-        document.extend(self.anomalies.iter().chain(&self.exits).map(|found| format!("  {found}")));
+        let shown = text::first_few(self.anomalies.iter().chain(&self.exits).cloned(), SHOWN_MAX);
+        document.extend(shown.iter().map(|found| format!("  {found}")));
         document.push(Line::from("  run it: ").verbatim(self.command));
         document
     }

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use wrack_history::action::is_action;
 use wrack_history::comparison::ComparedKey;
+use wrack_history::fault::When;
 use wrack_plain_text::text;
 use wrack_runner::{Case, Catalogue};
 use wrack_runs::tally::comparison::{Grid, GridPoint};
@@ -142,6 +144,9 @@ impl Settings {
             let fixed = Vec::from_iter(fixed.iter().map(Override::to_string));
             notes.insert(format!("all configurations use {}", text::list(&fixed)));
         }
+        if !compares("fault") && scenarios().all(|it| it.faults == first.faults) {
+            notes.extend(faults_of(first));
+        }
         let differences = [
             (
                 "workload",
@@ -262,4 +267,24 @@ fn distinct_name(compared: &[Override], taken: &mut BTreeSet<String>) -> String 
     let mut candidates =
         [name.clone()].into_iter().chain((2..).map(|number| format!("{name}-{number}")));
     candidates.find(|one| taken.insert(one.to_lowercase())).expect("there are enough numbers")
+}
+
+/// `all configurations run under slow-worker of payments at 5 s for 10 s`.
+fn faults_of(scenario: &Scenario) -> Option<String> {
+    const FAULTS_MAX: usize = 3;
+    let faults =
+        scenario.faults.iter().filter(|entry| !is_action(&entry.fault.kind)).map(|entry| {
+            let target = entry.fault.settings.0.get("target").map(|target| format!(" of {target}"));
+            let mut words = format!("{}{}", entry.fault.kind, target.unwrap_or_default());
+            if let When::At(ns) = entry.when {
+                words += &format!(" at {}", text::short_duration(ns));
+            }
+            words
+                + &entry
+                    .lasts_ns
+                    .map(|ns| format!(" for {}", text::short_duration(ns)))
+                    .unwrap_or_default()
+        });
+    let faults = text::first_few(faults, FAULTS_MAX);
+    (!faults.is_empty()).then(|| format!("all configurations run under {}", text::list(&faults)))
 }

@@ -203,6 +203,11 @@ fn scenario(weakness: &Weakness, number: u64) -> String {
     )
 }
 
+/// The scenario with this number. Each has a weakness.
+pub(super) fn with_weakness(number: u64) -> String {
+    scenario(&WEAKNESSES[number as usize % WEAKNESSES.len()], number)
+}
+
 fn check_cause(number: u64, folder: &Path) -> Result<(), String> {
     let weakness = &WEAKNESSES[number as usize % WEAKNESSES.len()];
     let path = folder.join("case.toml");

@@ -2,8 +2,10 @@
 
 use super::{Comparison, PostmortemPage, PostmortemStep, clock};
 use crate::plain::markdown;
+use crate::{ChartFile, Illustrated};
 
-pub(super) fn document(postmortem: &PostmortemPage<'_>) -> String {
+pub(super) fn document(postmortem: PostmortemPage<'_>) -> Illustrated {
+    let mut charts = Vec::new();
     let mut parts = vec![
         format!("# Post-mortem: {}", markdown(postmortem.title)),
         markdown(postmortem.objective),
@@ -24,16 +26,16 @@ pub(super) fn document(postmortem: &PostmortemPage<'_>) -> String {
     } else {
         items.join("\n")
     });
-    for (index, step) in postmortem.steps.iter().enumerate() {
+    for (index, step) in postmortem.steps.into_iter().enumerate() {
         match step {
-            Some(step) => parts.extend(of_step(step)),
+            Some(step) => parts.extend(of_step(step, &mut charts)),
             None => parts.extend([format!("## Step {}", index + 1), "Not played.".into()]),
         }
     }
-    parts.join("\n\n") + "\n"
+    Illustrated { text: parts.join("\n\n") + "\n", charts }
 }
 
-fn of_step(step: &PostmortemStep<'_>) -> Vec<String> {
+fn of_step(mut step: PostmortemStep<'_>, charts: &mut Vec<ChartFile>) -> Vec<String> {
     let diagnosis = step.diagnosis.unwrap_or("None was recorded.");
     let mut parts = vec![
         format!("## Step {}: {}", step.number, markdown(step.title)),
@@ -41,12 +43,22 @@ fn of_step(step: &PostmortemStep<'_>) -> Vec<String> {
         format!("**The team's diagnosis:** {}", markdown(diagnosis)),
         format!("**Root cause:** {}", markdown(step.answer)),
     ];
+    let plots = std::mem::take(&mut step.comparison.plots.plots);
+    let own = Vec::from_iter(
+        plots
+            .into_iter()
+            .zip(1..)
+            .map(|(plot, number)| plot.into_file(format!("step-{}-chart-{number}", step.number))),
+    );
     let Comparison { headings, rows, note, .. } = &step.comparison;
     let header = ["Metric"].into_iter().chain(headings.iter().copied());
     let rows = rows.iter().map(|(name, figures)| {
         [name.clone()].into_iter().chain(figures.iter().map(ToString::to_string)).collect()
     });
-    parts.extend([table(&Vec::from_iter(header), rows), markdown(note), "### Actions".into()]);
+    parts.extend([table(&Vec::from_iter(header), rows), markdown(note)]);
+    parts.extend(own.iter().map(ChartFile::markdown));
+    charts.extend(own);
+    parts.push("### Actions".into());
     let actions = step
         .actions
         .iter()

@@ -13,24 +13,46 @@ use super::layers::{self, Grid};
 use super::parts::PartView;
 
 const USERS_WIDTH: i64 = 60;
-const PART_WIDTH: i64 = 136;
 /// The width of a label with a call's load, errors and latency.
 pub(super) const LABEL_WIDTH: i64 = 164;
-/// Links fan out before their labels, so they need more room there.
-const GAP_BEFORE_LABEL: i64 = 32;
 const GAP_BEFORE_LABEL_MAX: i64 = 140;
-const GAP_AFTER_LABEL: i64 = 24;
+/// The average width of a letter in a part's name.
+const LETTER_WIDTH: i64 = 8;
 const LINE_HEIGHT: i64 = 14;
 const MARGIN: i64 = 3;
 const PAGE_WIDTH: i64 = 1_170;
 /// A wider drawing scrolls, because its text would become too small if it shrank to the page.
 const SHRUNK_WIDTH_MAX: i64 = 1_450;
 
+/// The widths of one layer.
+#[derive(Clone, Copy)]
+struct Widths {
+    part: i64,
+    /// Links fan out before their labels, so they need more room there.
+    gap_before_label: i64,
+    label: i64,
+    gap_after_label: i64,
+}
+
+impl Widths {
+    /// For many layers. A label then has only the trouble of its call, and the table has the numbers.
+    const COMPACT: Self = Self { part: 120, gap_before_label: 18, label: 62, gap_after_label: 14 };
+
+    fn usual(label: i64) -> Self {
+        Self { part: 136, gap_before_label: 32, label, gap_after_label: 24 }
+    }
+
+    fn pitch(self) -> i64 {
+        self.part + self.gap_before_label + self.label + self.gap_after_label
+    }
+}
+
 #[derive(Template)]
 #[template(path = "service-map-drawing.html")]
 pub(super) struct Drawing {
     width: i64,
     height: i64,
+    is_compact: bool,
     users: Place,
     parts: Vec<DrawnPart>,
     calls: Vec<DrawnCall>,
@@ -45,7 +67,8 @@ struct Place {
 }
 
 struct DrawnPart {
-    name: String,
+    /// The lines of its name.
+    name: Vec<String>,
     kind: String,
     place: Place,
     outline: String,
@@ -87,6 +110,12 @@ impl Drawing {
             edges.extend(call.to.iter().map(|to| (vertex(call.from), vertex(Some(*to)))));
         }
         let layers = layers::assign(parts.len() + 1, &edges);
+        let depth = edges.iter().map(|(_, to)| layers[*to]).max().unwrap_or(0) as i64;
+        let is_compact = label_width == LABEL_WIDTH
+            && USERS_WIDTH + depth * Widths::usual(label_width).pitch() > SHRUNK_WIDTH_MAX;
+        let widths = if is_compact { Widths::COMPACT } else { Widths::usual(label_width) };
+        let name_lines =
+            |part: &PartView| wrapped(&part.name, (widths.part / LETTER_WIDTH - 1) as usize);
         let mut grid = Grid::default();
         let mut boxes = BTreeMap::from([(0, grid.add(0, 2 * LINE_HEIGHT + 6))]);
         for (position, part) in parts.iter().enumerate() {
@@ -94,18 +123,23 @@ impl Drawing {
             if has_all_parts || edges.iter().any(|(from, to)| *from == own || *to == own) {
                 let padding =
                     if map.parts[position].summary.kind == PartType::Store { 22 } else { 10 };
-                let height = (2 + part.lines_max as i64) * LINE_HEIGHT + padding;
+                let height =
+                    (name_lines(part).len() + 1 + part.lines_max) as i64 * LINE_HEIGHT + padding;
                 boxes.insert(own, grid.add(2 * layers[own], height));
             }
         }
-        let routes = Vec::from_iter(calls.iter().map(|view| route(map, view, &boxes, &mut grid)));
+        let routes = Vec::from_iter(calls.iter().map(|view| {
+            let compact_lines = if map.calls[view.position].had_trouble() { 3 } else { 0 };
+            let lines = if is_compact { compact_lines } else { view.lines_max };
+            route(map, (view, lines), &boxes, &mut grid)
+        }));
         let height = grid.arrange();
-        let placed = Placed::new(&grid, label_width);
+        let placed = Placed::new(&grid, widths);
         let drawn_part = |(vertex, number): (&usize, &usize)| {
-            let PartView { name, kind, class, lines, .. } = &parts[vertex - 1];
+            let part @ PartView { kind, class, lines, .. } = &parts[vertex - 1];
             let place = placed.place(*number);
             DrawnPart {
-                name: name.clone(),
+                name: name_lines(part),
                 kind: kind.clone(),
                 outline: outline(map.parts[vertex - 1].summary.kind, place),
                 place,
@@ -130,6 +164,7 @@ impl Drawing {
         Self {
             width: places.map(|place| place.x + place.width).max().unwrap_or(0) + MARGIN,
             height,
+            is_compact,
             users: placed.place(0),
             parts: boxes.iter().skip(1).map(drawn_part).collect(),
             calls: calls.iter().zip(routes).map(drawn_call).collect(),
@@ -148,6 +183,20 @@ impl DrawnCall {
     }
 }
 
+/// A name in lines of at most this many characters, broken after a dash or an underscore where possible.
+fn wrapped(name: &str, chars_max: usize) -> Vec<String> {
+    let mut lines = Vec::<String>::new();
+    for word in name.split_inclusive(['-', '_']) {
+        for piece in Vec::from_iter(word.chars()).chunks(chars_max) {
+            match lines.last_mut().filter(|line| line.chars().count() + piece.len() <= chars_max) {
+                Some(line) => line.extend(piece),
+                None => lines.push(piece.iter().collect()),
+            }
+        }
+    }
+    lines
+}
+
 /// Users are vertex 0.
 fn vertex(part: Option<usize>) -> usize {
     part.map_or(0, |position| position + 1)
@@ -156,7 +205,7 @@ fn vertex(part: Option<usize>) -> usize {
 /// Adds the label and the links of a call. The arrow of a consumer points from the queue, as its events flow.
 fn route(
     map: &ServiceMap,
-    view: &CallView,
+    (view, lines): (&CallView, usize),
     boxes: &BTreeMap<usize, usize>,
     grid: &mut Grid,
 ) -> Route {
@@ -166,7 +215,7 @@ fn route(
     let own = grid.boxes[caller].column;
     let nearest = callees.iter().map(|callee| grid.boxes[*callee].column).min().unwrap_or(own);
     let column = if nearest > own { nearest - 1 } else { nearest + 1 };
-    let label = grid.add(column, view.lines_max as i64 * LINE_HEIGHT + 6);
+    let label = grid.add(column, lines as i64 * LINE_HEIGHT + 6);
     let ends = callees.into_iter().map(|callee| (callee, !call.is_consumer));
     let mut chains = Vec::new();
     for (end, has_arrow) in ends.chain([(caller, call.is_consumer)]) {
@@ -181,28 +230,27 @@ fn route(
 /// An arranged grid with the horizontal positions of its columns.
 struct Placed<'a> {
     grid: &'a Grid,
-    label_width: i64,
-    gap_before_label: i64,
+    widths: Widths,
 }
 
 impl<'a> Placed<'a> {
     /// A narrow drawing gives the spare width of the page to its links.
-    fn new(grid: &'a Grid, label_width: i64) -> Self {
+    fn new(grid: &'a Grid, mut widths: Widths) -> Self {
         let layers = grid.boxes.iter().map(|one| one.column.div_ceil(2)).max().unwrap_or(0);
-        let pitch = (PAGE_WIDTH - USERS_WIDTH - 2 * MARGIN) / layers.max(1) as i64;
-        let spare = pitch - PART_WIDTH - label_width - GAP_AFTER_LABEL;
-        let gap_before_label = spare.clamp(GAP_BEFORE_LABEL, GAP_BEFORE_LABEL_MAX);
-        Self { grid, label_width, gap_before_label }
+        let spare = (PAGE_WIDTH - USERS_WIDTH - 2 * MARGIN) / layers.max(1) as i64 - widths.pitch();
+        widths.gap_before_label =
+            (widths.gap_before_label + spare.max(0)).min(GAP_BEFORE_LABEL_MAX);
+        Self { grid, widths }
     }
 
     fn place(&self, number: usize) -> Place {
         let one = &self.grid.boxes[number];
-        let pitch = PART_WIDTH + self.gap_before_label + self.label_width + GAP_AFTER_LABEL;
-        let part_x = MARGIN + USERS_WIDTH - PART_WIDTH + (one.column / 2) as i64 * pitch;
+        let Widths { part, gap_before_label, label, .. } = self.widths;
+        let part_x = MARGIN + USERS_WIDTH - part + (one.column / 2) as i64 * self.widths.pitch();
         let (x, width) = match one.column {
             0 => (MARGIN, USERS_WIDTH),
-            column if column.is_multiple_of(2) => (part_x, PART_WIDTH),
-            _ => (part_x + PART_WIDTH + self.gap_before_label, self.label_width),
+            column if column.is_multiple_of(2) => (part_x, part),
+            _ => (part_x + part + gap_before_label, label),
         };
         Place { x, y: one.y - one.height / 2, width, height: one.height }
     }

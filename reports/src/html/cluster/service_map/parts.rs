@@ -23,6 +23,9 @@ pub(super) struct PartView {
     pub(super) lines_max: usize,
 }
 
+/// A line with a longer name of a node would not fit the box.
+const NODE_CHARS_MAX: usize = 10;
+
 /// A node of the part, and its state for some time.
 type NodeSpan<'a> = (Range<u64>, (&'a SmolStr, State));
 
@@ -100,7 +103,9 @@ fn absent(states: &[NodeSpan<'_>], absence: &State, word: &str, part: &PartSumma
         match nodes[..] {
             [] => String::new(),
             _ if part.nodes.len() == 1 => format!("✕ {word}"),
-            [(name, _)] => format!("✕ {} {word}", text::label(name)),
+            [(name, _)] if name.len() <= NODE_CHARS_MAX => {
+                format!("✕ {} {word}", text::label(name))
+            }
             _ => format!("✕ {} of {} {word}", nodes.len(), part.nodes.len()),
         }
     })
@@ -118,7 +123,10 @@ fn leader(states: &[NodeSpan<'_>], part: &PartSummary) -> Track {
             let State::Role(claimed, _) = state else { continue };
             if is_in_charge(claimed) {
                 role = own_role(claimed);
-                names.push(text::label(name));
+                let number = name.rsplit('-').next().filter(|_| name.len() > NODE_CHARS_MAX);
+                names.push(
+                    number.map_or_else(|| text::label(name), |number| format!("node {number}")),
+                );
             }
         }
         if names.is_empty() { String::new() } else { format!("{role}: {}", names.join(", ")) }

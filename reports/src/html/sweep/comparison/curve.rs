@@ -23,7 +23,7 @@ pub(super) fn legend(axis: &ComparedKey) -> String {
 }
 
 /// `None` if no configuration has a value.
-pub(super) fn draw(comparison: &Comparison, name: &str) -> Option<Graph> {
+pub(crate) fn draw(comparison: &Comparison, name: &str) -> Option<Graph> {
     let key = &comparison.axes[0];
     let unit = comparison.points.iter().find_map(|point| point.metric(name)?.distribution)?.unit;
     let places = places(key);

@@ -1,7 +1,7 @@
-//! Tables whose cells lead to points: the overview, all metrics side by side, and heat maps for two keys.
+//! Tables whose cells lead to points: the overview, and heat maps for two keys.
 
 use askama::Template;
-use wrack_history::comparison::{Comparison, GuaranteeCounts, Point};
+use wrack_history::comparison::{Comparison, Point};
 use wrack_scenario::ALTERNATIVE;
 
 use super::{bound, mark};
@@ -62,30 +62,6 @@ pub(super) fn overview(comparison: &Comparison) -> Grid {
     }
 }
 
-/// A column for each configuration, and a row for each metric and guarantee.
-pub(super) fn side_by_side(comparison: &Comparison) -> Grid {
-    let results = cells(comparison, |point| Cell { details: Vec::new(), ..result(point) });
-    let mut rows = vec![(vec![("result".into(), None)], results)];
-    for metric in words::metrics(comparison) {
-        rows.push((
-            vec![metric_heading(comparison, &metric.name)],
-            shaded(comparison, &metric.name),
-        ));
-    }
-    for code in words::guarantees(comparison) {
-        let verdicts = cells(comparison, |point| guarantee(point.guarantees.get(code)));
-        rows.push((vec![(text::name_of(code), None)], verdicts));
-    }
-    let heading = |point: &Point| (words::configuration_name(comparison, point), None);
-    Grid {
-        name: "All metrics and guarantees".into(),
-        down: vec!["metric or guarantee".into()],
-        across: None,
-        columns: comparison.points.iter().map(heading).collect(),
-        rows,
-    }
-}
-
 /// Which combinations of two keys pass, and why the others fail.
 pub(super) fn results(comparison: &Comparison) -> Grid {
     of_two_keys(comparison, "Results by configuration", cells(comparison, result))
@@ -138,28 +114,13 @@ fn all_guarantees(point: &Point) -> Cell {
         return Cell { class: "bad", text: words::violations(point).join(", "), ..Cell::default() };
     }
     let Some(unknown) = point.guarantees.values().map(|counts| counts.unknown).max() else {
-        return guarantee(None);
+        return Cell { text: "not checked".into(), ..Cell::default() };
     };
     if unknown > 0 {
         let text = format!("unknown{}", words::in_some_seeds(unknown, point));
         return Cell { class: "doubt", text, ..Cell::default() };
     }
     Cell { class: "good", text: format!("{} passed", point.guarantees.len()), ..Cell::default() }
-}
-
-fn guarantee(counts: Option<&GuaranteeCounts>) -> Cell {
-    let cell = |mark: Mark, seeds: Option<u64>| Cell {
-        class: mark.kind,
-        mark: Some(mark),
-        details: Vec::from_iter(seeds.map(|seeds| format!("in {}", text::counted(seeds, "seeds")))),
-        ..Cell::default()
-    };
-    match counts {
-        None => Cell { details: vec!["not checked".into()], ..Cell::default() },
-        Some(counts) if counts.broken > 0 => cell(Mark::bad("violated"), Some(counts.broken)),
-        Some(counts) if counts.unknown > 0 => cell(Mark::doubt("unknown"), Some(counts.unknown)),
-        Some(_) => cell(Mark::good("passed"), None),
-    }
 }
 
 /// The median of a metric, in the colour of its SLO's result.

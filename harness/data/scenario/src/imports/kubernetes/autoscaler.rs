@@ -66,11 +66,25 @@ pub(super) fn translate(objects: &Objects<'_>, keys: &mut Keys) {
     );
 }
 
-/// A percentage of the container's request, which defaults to its limit. Without either, Kubernetes cannot scale on CPU.
+/// A percentage of what these containers request, which defaults to their limits. Without either, Kubernetes cannot scale on CPU.
+/// Only the container that serves requests is taken to use any.
+fn of_requests(percent: i64, containers: &[Field<'_>]) -> Option<u64> {
+    let requested = |container: &Field<'_>| {
+        let [request, limit] = ["requests", "limits"]
+            .map(|key| container.at(&format!("resources.{key}.cpu")).millicores());
+        request.or(limit)
+    };
+    let millicores: u64 = containers.iter().map(requested).sum::<Option<_>>()?;
+    Some((millicores.saturating_mul(percent.unsigned_abs()) / 100).max(1))
+}
+
+/// A percentage of what the whole pod requests, with its sidecars.
 fn of_request(percent: i64, objects: &Objects<'_>) -> Option<u64> {
-    let [request, limit] = ["requests", "limits"]
-        .map(|key| objects.container.at(&format!("resources.{key}.cpu")).millicores());
-    Some((request.or(limit)?.saturating_mul(percent.unsigned_abs()) / 100).max(1))
+    let own = objects.container.label("name");
+    let sidecars =
+        objects.pod().key("containers").items().into_iter().filter(|it| it.label("name") != own);
+    let sidecars = sidecars.map(|it| it.named(it.label("name").unwrap_or_default()));
+    of_requests(percent, &Vec::from_iter([objects.container.clone()].into_iter().chain(sidecars)))
 }
 
 fn of_plain(scaler: &Field<'_>, objects: &Objects<'_>) -> Targets {
@@ -90,7 +104,10 @@ fn of_plain(scaler: &Field<'_>, objects: &Objects<'_>) -> Targets {
                 .or(cpu.key("targetAverageUtilization").positive());
             percent.map_or_else(
                 || cpu.at("target.averageValue").millicores(),
-                |percent| of_request(percent, objects),
+                |percent| match cpu.label("container") {
+                    Some(_) => of_requests(percent, std::slice::from_ref(&objects.container)),
+                    None => of_request(percent, objects),
+                },
             )
         });
     Targets { millicores, backlog: None }

@@ -74,6 +74,24 @@ impl<'a> Field<'a> {
         path.split('.').fold(self.clone(), |field, key| field.key(key))
     }
 
+    /// The same field under another name, so that its values are recorded apart from those of its siblings.
+    pub fn named(&self, name: &str) -> Self {
+        Self { name: name.into(), ..self.clone() }
+    }
+
+    /// Refuses a key that is nearly one of these, as Kubernetes would. Otherwise its default would silently apply.
+    pub fn refuse_misspelt(&self, keys: &[&str]) {
+        for (key, _) in self.node.map_or(&[][..], Node::entries) {
+            let is_close = |known: &&&str| strsim::damerau_levenshtein(key, known) <= 2;
+            if let Some(meant) =
+                keys.iter().find(is_close).filter(|_| !keys.contains(&key.as_str()))
+            {
+                self.key(key)
+                    .refuse("is not a field of Kubernetes", &format!("did you mean `{meant}`?"));
+            }
+        }
+    }
+
     pub fn items(&self) -> Vec<Self> {
         let items = self.node.map_or(&[][..], Node::items).iter();
         items.map(|item| Self { node: Some(item), line: item.line, ..self.clone() }).collect()
@@ -116,10 +134,13 @@ impl<'a> Field<'a> {
         let text = self.node.and_then(Node::text);
         let value = text.and_then(read);
         if self.node.is_some() && value.is_none() {
-            self.refuse(
-                &format!("is not {expected}"),
-                "if the file is a template, render it first",
-            );
+            let is_template = text.is_none_or(|text| text.contains(['{', '$']));
+            let help = if is_template {
+                "if the file is a template, render it first"
+            } else {
+                "correct it in the manifest"
+            };
+            self.refuse(&format!("is not {expected}"), help);
         }
         self.record(&self.name, text.filter(|_| value.is_some()).map(String::from));
         value
@@ -142,12 +163,16 @@ impl<'a> Field<'a> {
 
     /// A duration such as `0.5s`. Istio treats zero as unset.
     pub fn duration(&self) -> Option<String> {
-        self.parse("a duration", scalar::duration_ns).filter(|ns| *ns > 0).map(duration::format)
+        self.parse("a duration such as `5s`", scalar::duration_ns)
+            .filter(|ns| *ns > 0)
+            .map(duration::format)
     }
 
     pub fn millicores(&self) -> Option<u64> {
-        self.parse("a number of cores", |text| decimal::millicores(&scalar::plain_number(text)))
-            .filter(|count| *count > 0)
+        self.parse("a number of cores such as `2` or `250m`", |text| {
+            decimal::millicores(&scalar::plain_number(text))
+        })
+        .filter(|count| *count > 0)
     }
 }
 

@@ -233,6 +233,7 @@ fn outliers(detection: &Field<'_>, balancer: &Field<'_>, keys: &mut Keys) {
         return;
     };
     keys.set("callers.eject.failures", failures);
+    keys.set("callers.eject.trial", false);
     keys.set(
         "callers.eject.for",
         detection.key("baseEjectionTime").duration().unwrap_or("30s".into()),

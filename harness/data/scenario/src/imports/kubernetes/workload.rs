@@ -17,6 +17,14 @@ const ZONE_LABELS: [&str; 2] =
 
 pub(super) fn translate(objects: &Objects<'_>, keys: &mut Keys) {
     let container = &objects.container;
+    container.refuse_misspelt(&[
+        "readinessProbe",
+        "livenessProbe",
+        "startupProbe",
+        "resources",
+        "lifecycle",
+    ]);
+    objects.workload.key("spec").refuse_misspelt(&["replicas", "strategy", "minReadySeconds"]);
     keys.set("replicas", objects.workload.at("spec.replicas").whole().unwrap_or(1));
     keys.set_some(
         "cores",

@@ -122,6 +122,11 @@ const AT_MOST: ParameterInfo = ParameterInfo::optional(
     ParameterKind::PerMillion,
     "The largest share of the replicas that can be ejected. Default: 100%.",
 );
+const TRIAL: ParameterInfo = ParameterInfo::flag(
+    "trial",
+    true,
+    "Whether one attempt decides if the replica returns. With `false`, it returns, and its failures count from zero, as in Envoy.",
+);
 /// The window of resilience4j.
 const WINDOW_OF_SHARE: i64 = 100;
 const FOR: ParameterInfo = ParameterInfo::duration(
@@ -139,7 +144,7 @@ const BREAKER: Key = Key::optional(
 const EJECT: Key = Key::optional(
     "eject",
     Form::AnyOf(&[
-        Form::Table(&Table::of_parameters(&[AT_MOST]).including(&[BREAKER_TABLE])),
+        Form::Table(&Table::of_parameters(&[AT_MOST, TRIAL]).including(&[BREAKER_TABLE])),
         Form::Flag,
     ]),
     "A circuit breaker for each replica of the callee.",
@@ -512,13 +517,18 @@ fn breaker(fields: &mut Fields, scope: &Scope) -> Breaker {
         window: window as u32,
         calls_min: calls_min.min(window) as u32,
         open_per_million_max: 1_000_000,
+        has_trial: true,
         open_ns: given.duration(FOR.name),
     }
 }
 
 fn ejection(fields: &mut Fields, scope: &Scope) -> Breaker {
-    let share = parameters::read(fields, &[AT_MOST], scope).settings.per_million(AT_MOST.name);
-    Breaker { open_per_million_max: share.unwrap_or(1_000_000), ..breaker(fields, scope) }
+    let given = parameters::read(fields, &[AT_MOST, TRIAL], scope).settings;
+    Breaker {
+        open_per_million_max: given.per_million(AT_MOST.name).unwrap_or(1_000_000),
+        has_trial: given.flag(TRIAL.name) != Some(false),
+        ..breaker(fields, scope)
+    }
 }
 
 fn health(fields: &mut Fields, scope: &Scope) -> HealthCheck {

@@ -12,6 +12,7 @@ mod nodes;
 mod served;
 mod stall;
 mod trails;
+mod wire;
 
 use wrack_history::Fact;
 use wrack_history::slice::{Act, Slice};
@@ -61,8 +62,10 @@ const OF_SYSTEMS: &[Rule] = &[
     stall::race,
     failed_test::logged_error,
     failed_test::silent_member,
+    wire::error_response,
     served::failover,
     served::unshared_add,
+    wire::late_write,
     trails::last_trace,
     served::operations,
 ];

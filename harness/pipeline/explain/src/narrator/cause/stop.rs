@@ -6,7 +6,7 @@ use wrack_history::event::{Event, LogEntry};
 use wrack_history::fault::{ResolvedFault, failpoints};
 use wrack_history::picture::AnchorKind;
 use wrack_history::sort::OrderBy;
-use wrack_history::stack::{FaultBacktrace, Hit};
+use wrack_history::stack::{FaultBacktrace, Hit, MissingFrames};
 use wrack_history::{Fact, FactRecord, NodeIndex, SmolStr};
 use wrack_plain_text::stack;
 use wrack_plain_text::text::moment;
@@ -169,9 +169,14 @@ impl<'a> Stop<'a> {
         self.stack.map(stack::in_cause)
     }
 
+    /// Its stack, unless the program has no symbols. That is usually somebody else's server, and its log has the stack.
+    fn readable_stack(self) -> Option<&'a FaultBacktrace> {
+        self.stack.filter(|it| !matches!(it.stack.missing, Some(MissingFrames::NoSymbols { .. })))
+    }
+
     /// Why the line at which it stood is not known, without the remedy, which a note has.
     pub fn lack(self) -> Option<String> {
-        let stack = &self.stack?.stack;
+        let stack = &self.readable_stack()?.stack;
         if stack.frames.iter().any(|frame| frame.is_own && frame.line > 0) {
             return None;
         }
@@ -185,7 +190,7 @@ impl fmt::Display for Stop<'_> {
         let verb = self.verb();
         let point = self.failpoint.map(|name| format!(" at `{name}`")).unwrap_or_default();
         write!(to, "{verb}{point} at {}", moment(self.ns))?;
-        let Some(stood) = self.stack else { return Ok(()) };
+        let Some(stood) = self.readable_stack() else { return Ok(()) };
         let has_moved_on = stood.passed_ns.is_some() && stood.place.is_some();
         write!(to, "{} {}", if has_moved_on { "," } else { "" }, stack::in_cause(stood))
     }

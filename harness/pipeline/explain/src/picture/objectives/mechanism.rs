@@ -3,6 +3,7 @@
 //! For requests and changes, their paths come first. A state of the cluster, such as a time without a leader, gives a path its
 //! familiar name if most of the bad samples fall into that state. No rule knows a particular design.
 
+mod callers;
 mod fan_out;
 mod leadership;
 mod load;
@@ -15,7 +16,7 @@ use wrack_history::call_graph::{CallError, NO_REQUEST};
 use wrack_history::duration::SECOND;
 use wrack_history::mechanism::{Absence, Mechanism};
 use wrack_history::objective_chart::Blame;
-use wrack_history::waterfall::{Wait, WaitKind};
+use wrack_history::waterfall::{Subject, Wait, WaitKind};
 use wrack_history::{Fact, FactRecord, MetricId, NodeIndex, Run};
 use wrack_metrics::{BadRequest, Flow, LateChange, MetricSources, Profile};
 use wrack_runner::Case;
@@ -111,10 +112,16 @@ impl Miss<'_> {
             Profile::Requests(BadRequest::FailedWrite) | Profile::LostWrites => {
                 self.lossy_failover().or_else(|| self.violation("LOST"))
             }
-            Profile::Requests(_) => self
-                .slo
-                .filter(|slo| slo.metric == MetricId::Throughput)
-                .map(|_| Mechanism::LowLoad),
+            Profile::Requests(_)
+                if self.slo.is_some_and(|slo| slo.metric == MetricId::Throughput) =>
+            {
+                // Under steady overload, all requests are equally slow, so none stands out.
+                if self.has_backlog_of_requests() {
+                    return self.busy_workers();
+                }
+                Some(Mechanism::LowLoad)
+            }
+            Profile::Requests(_) => None,
             Profile::StaleHits => self.stale_hits(),
             Profile::Changes(Flow::Any, LateChange::OverLimit) if self.paths.is_none() => {
                 self.stale_hits()
@@ -133,7 +140,15 @@ impl Miss<'_> {
                 let misses = self.slo.map(|slo| sources.cache_misses(slo));
                 misses.filter(|misses| *misses != Default::default()).map(Mechanism::CacheMisses)
             }
-            Profile::Violations(code) => self.violation(code),
+            Profile::Violations(code) => {
+                let is_of_duplicates =
+                    self.slo.is_some_and(|slo| slo.metric == MetricId::DuplicateEffects);
+                let violation = self.violation(code);
+                if violation.is_none() && is_of_duplicates {
+                    return self.repeated_calls().unwrap_or_default();
+                }
+                violation
+            }
             Profile::Incidents => None,
             Profile::Siblings => Some(Mechanism::ConcurrentWrites),
             Profile::DroppedWrites => Some(Mechanism::OlderWriteWon),
@@ -183,14 +198,24 @@ impl Miss<'_> {
                 let period = Period { from_ns: paths.typical.from_ns, to_ns: paths.typical.to_ns };
                 let held =
                     load::workers_held(paths.tracer.run, paths.tracer.tasks, wait.node, period);
-                Vec::from_iter(self.overload(wait.node).into_iter().chain(held))
+                let out = self.out_of_rotation(wait.node);
+                Vec::from_iter(self.overload(wait.node).into_iter().chain(out).chain(held))
             }
             WaitKind::Pool | WaitKind::Failed(CallError::Limit) => self
                 .transaction_held(paths, wait.peer)
                 .map_or_else(|| earlier_calls(paths, wait, false), |held| vec![held]),
+            WaitKind::Redelivery => Vec::from_iter(self.failed_in_consumer(wait.peer)),
+            WaitKind::Timer | WaitKind::Held if paths.typical.subject == Subject::Change => {
+                Vec::from_iter(self.replica_lag(wait.node, paths.typical.length_ns()))
+            }
             WaitKind::RowLock => Vec::from_iter(self.transaction_held(paths, wait.node)),
             WaitKind::Failed(CallError::BreakerOpen | CallError::NoReplica) => {
-                earlier_calls(paths, wait, true)
+                let mut found = earlier_calls(paths, wait, true);
+                if found.is_empty() {
+                    found.extend(self.out_of_rotation(wait.peer));
+                    found.extend(self.overload(wait.peer));
+                }
+                found
             }
             WaitKind::Unreachable(Absence::CutOff) | WaitKind::Lost
                 if matches!(self.profile, Profile::Requests(_)) =>
@@ -210,6 +235,7 @@ impl Miss<'_> {
         {
             found.extend(self.no_quorum_in_part(wait.peer));
         }
+        found.extend(self.suspects().find_map(|wait| self.no_retry_budget(wait.peer)));
         found.extend(fan_out::find(paths));
         found.extend(paths.summaries[1..].iter().cloned().map(Mechanism::Path));
         found

@@ -10,13 +10,14 @@ mod tracer;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
-use wrack_history::call_graph::{CallError, CallSample, TaskSpan};
+use wrack_history::call_graph::{CallError, CallSample, PartType, TaskSpan};
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::mechanism::{PathSummary, TimeSpent};
 use wrack_history::sort::OrderBy;
 use wrack_history::waterfall::{Span, Subject, Wait, WaitKind, Waterfall};
-use wrack_history::{NodeIndex, Run, answer};
+use wrack_history::{Fact, NodeIndex, Run, answer};
 use wrack_metrics::{Contributor, ContributorKind};
 use wrack_runner::{Case, excerpt};
 
@@ -55,6 +56,8 @@ pub(super) struct Paths<'a> {
 struct Walk<'a> {
     tracer: &'a Tracer<'a>,
     operation: Option<u64>,
+    /// The nodes of a store, if a write is followed to its replica. What other parts send to it has no bearing on that.
+    store: Option<Range<NodeIndex>>,
     spans: Vec<Span>,
 }
 
@@ -125,7 +128,10 @@ impl<'a> Paths<'a> {
             group.order_by(|(summary, _)| summary.length_ns);
             let is_majority = 2 * group.len() > bad.len();
             let (summary, waterfall) = group.swap_remove(group.len() / 2);
-            typical.push((PathSummary { is_majority, ..summary }, waterfall));
+            let refuser = |summary: &PathSummary| summary.refusal.as_ref().map(|wait| wait.node);
+            let has_other_refusers =
+                group.iter().any(|(other, _)| refuser(other) != refuser(&summary));
+            typical.push((PathSummary { is_majority, has_other_refusers, ..summary }, waterfall));
         }
         let summaries = typical.iter().map(|(summary, _)| summary.clone()).collect();
         let typical = typical.first()?.1.clone();
@@ -173,7 +179,7 @@ impl<'a> Paths<'a> {
         });
         calls.into_iter().take(BAD_SAMPLES).find_map(|task| {
             let period = Period { from_ns: task.from_ns, to_ns: task.to_ns };
-            let mut walk = Walk { tracer, operation: None, spans: Vec::new() };
+            let mut walk = Walk { tracer, operation: None, store: None, spans: Vec::new() };
             let is_answered = walk.task(task, Frame { depth: 0, period }).is_some();
             let is_served =
                 is_answered && !walk.spans.iter().any(|span| span.wait.kind.is_failure());
@@ -199,7 +205,7 @@ impl<'a> Walk<'a> {
         let period = Period::of(one);
         let frame = Frame { depth: 0, period };
         let is_served = one.has_succeeded;
-        let mut walk = Self { tracer, operation: None, spans: Vec::new() };
+        let mut walk = Self { tracer, operation: None, store: None, spans: Vec::new() };
         let subject = match one.kind {
             ContributorKind::Request(_) => {
                 let run = tracer.run;
@@ -252,11 +258,31 @@ impl<'a> Walk<'a> {
             let mut arrivals = flow.facts_at(frame.period.to_ns).map(|(step, _)| step);
             let arrival =
                 arrivals.find(|step| replica.is_none_or(|node| node == flow[*step].node))?;
+            let mut parts = tracer.run.call_graph.iter().flat_map(|graph| &graph.parts);
+            let store = parts.find(|part| {
+                part.kind == PartType::Store
+                    && [origin, flow[arrival].node].iter().all(|node| part.nodes.contains(node))
+            });
+            self.store =
+                store.filter(|_| origin != flow[arrival].node).map(|part| part.nodes.clone());
             self.back_from((arrival, None), frame);
             self.blame_stopped_receiver(flow[arrival].node);
             return Some(());
         }
         let stopped = replica.filter(|node| tracer.stopped(*node, frame.period).is_some());
+        // In an architecture, an event that has left its store is in the queue that last reported it.
+        let noted =
+            self.operation.filter(|_| tracer.run.call_graph.is_some()).and_then(|operation| {
+                let queued =
+                    flow.noting(operation).filter(|(_, fact)| matches!(fact, Fact::Queued { .. }));
+                queued.map(|(step, _)| step).filter(|step| flow[*step].node != origin).last()
+            });
+        if let Some(step) = noted.filter(|step| frame.period.contains(flow[*step].ns)) {
+            self.back_from((step, None), frame.clip(0, flow[step].ns));
+            let rest = frame.clip(flow[step].ns, u64::MAX);
+            self.push(WaitKind::Held.at(flow[step].node), rest, rest.period);
+            return Some(());
+        }
         self.idle(WaitKind::Held.at(stopped.unwrap_or(origin)), None, frame, frame.period);
         // Nothing shows that the change is still at its origin.
         if self.spans.iter().all(|span| span.wait.kind == WaitKind::Held) {
@@ -395,7 +421,14 @@ fn summarise(run: &Run, waterfall: &Waterfall, good: &[Waterfall]) -> PathSummar
     let count = if waits.get(1).is_some_and(has_grown) { 2 } else { 1 };
     waits.truncate(count);
     let subject = waterfall.subject.clone();
-    PathSummary { subject, length_ns, waits, refusal: refusal.cloned(), is_majority: false }
+    PathSummary {
+        subject,
+        length_ns,
+        waits,
+        refusal: refusal.cloned(),
+        is_majority: false,
+        has_other_refusers: false,
+    }
 }
 
 /// What two waits have in common if they differ only in the replicas at which they were. A link between regions is

@@ -52,6 +52,7 @@ pub fn write(caller: &mut Caller<'_>, call: Transfer, file: &OwnedFd, stat: &Sta
         return Ok(Step::Retry);
     }
     note_change(caller, stat);
+    caller.machine.file_status.note_path(stat, || path_of(file));
     if !is_synced(flags) && !caller.host().disk.holds(stat) && !is_limited(caller, stat) {
         caller.host().disk.write_elsewhere(file, stat);
         return Ok(Step::Kernel);

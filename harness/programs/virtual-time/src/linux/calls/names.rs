@@ -130,6 +130,8 @@ fn change(caller: &mut Caller<'_>, call: impl Arguments, verb: Verb, names: &[Na
     for name in names {
         let (folder, after) = (name.folder_stat.st_ino, name.now());
         note_change(caller, &name.folder_stat);
+        let path = || path_of(&name.folder).join(&name.name);
+        caller.machine.file_status.note_path(&name.folder_stat, path);
         let note = if verb == Verb::Creation { note_creation } else { note_status };
         name.before.iter().chain(&after).for_each(|stat| note(caller, stat));
         let disk = &mut caller.host().disk;

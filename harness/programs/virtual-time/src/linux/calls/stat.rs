@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::os::fd::OwnedFd;
 use std::path::Path;
+use std::path::PathBuf;
 use std::{fs, io};
 
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -34,6 +35,8 @@ pub struct FileStatus {
     times: FxHashMap<FileId, Times>,
     /// The files and folders with a name that programs have changed since the last restore.
     pub changed: FxHashSet<FileId>,
+    /// For each device, the path of the first of them that was written, created or removed.
+    pub first_changed: FxHashMap<u64, PathBuf>,
     /// The numbers of all devices, and of their files.
     devices: FxHashMap<u64, u64>,
     inodes: FxHashMap<FileId, u64>,
@@ -78,6 +81,7 @@ impl FileStatus {
             old_devices: old.map(|mount| mount.device).collect(),
             times: FxHashMap::default(),
             changed: FxHashSet::default(),
+            first_changed: FxHashMap::default(),
             devices: FxHashMap::default(),
             inodes: FxHashMap::default(),
             forgotten: (0, 0),
@@ -106,6 +110,11 @@ impl FileStatus {
 
     pub(crate) fn is_of_this_run(&self, stat: &Stat) -> bool {
         self.is_new(stat.st_dev, (stat.st_ctime as u64, stat.st_ctime_nsec))
+    }
+
+    /// Remembers the path of a changed file, if it is the first on its device.
+    pub(crate) fn note_path(&mut self, stat: &Stat, path: impl FnOnce() -> PathBuf) {
+        self.first_changed.entry(stat.st_dev).or_insert_with(path);
     }
 
     /// The times of a file, which a call is about to change.

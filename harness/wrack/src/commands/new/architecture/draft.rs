@@ -147,6 +147,10 @@ impl Draft<'_> {
                 omitted.join(", ")
             )
         }));
+        let uncalled = self.manifests.uncalled();
+        lines.extend((!uncalled.is_empty()).then(|| {
+            format!("\n{GUESS} no variable has the address of {}: add the calls to them, or draft from traces", uncalled.join(", "))
+        }));
         lines.join("\n") + "\n"
     }
 

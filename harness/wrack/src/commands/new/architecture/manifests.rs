@@ -106,6 +106,22 @@ impl Manifests {
         others.map(|workload| names::service(&workload.name)).collect()
     }
 
+    /// The services, stores, caches and queues that no request reaches, because no variable has their addresses.
+    pub fn uncalled(&self) -> Vec<String> {
+        let is_called = |one: &Workload| {
+            self.workloads
+                .iter()
+                .any(|other| self.callees(other).any(|callee| callee.name == one.name))
+        };
+        let all = self.workloads.iter().filter(|it| !self.has_traces && !is_observer(it));
+        let uncalled = all.filter(|it| !it.is_exposed && !it.services.is_empty() && !is_called(it));
+        let has_exposed = self.workloads.iter().any(|it| it.is_exposed);
+        uncalled
+            .filter(|it| has_exposed || backend(it).is_some())
+            .map(|it| names::service(&it.name))
+            .collect()
+    }
+
     /// The calls that a service may make besides the drafted ones.
     pub fn doubts(&self, service: &str) -> Option<String> {
         let workload = self.workload_of(service).filter(|_| !self.has_traces)?;

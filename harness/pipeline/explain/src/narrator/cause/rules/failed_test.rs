@@ -91,7 +91,7 @@ pub(crate) fn silent_member(context: &AnomalyContext<'_>) -> Option<Explanation>
 }
 
 /// `After db crashed`, or `After partition F4` if the needed faults before this time stopped no member.
-fn after(context: &AnomalyContext<'_>, hits: &[FaultHit<'_>], ns: u64) -> String {
+pub(super) fn after(context: &AnomalyContext<'_>, hits: &[FaultHit<'_>], ns: u64) -> String {
     if let Some(hit) = hits.last() {
         return format!("After {} {}", context.name(hit.stop.node), hit.stop.verb());
     }

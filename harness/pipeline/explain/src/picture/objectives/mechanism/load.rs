@@ -34,6 +34,13 @@ impl Miss<'_> {
         Some(Mechanism::Overloaded { node, overload: worst.copied().or(steady)?, others: 0 })
     }
 
+    /// Whether at least a tenth of the requests were still waiting when the load ended.
+    pub(super) fn has_backlog_of_requests(&self) -> bool {
+        let end_ns = self.run.phases.quiet_end_ns;
+        10 * due(self.run).filter(|one| one.until_ns > end_ns).count()
+            >= due(self.run).count().max(1)
+    }
+
     /// The busiest of the selected nodes, and what its workers were busy with.
     pub(super) fn busy_workers(&self) -> Vec<Mechanism> {
         let has_place = self.slo.is_some_and(|slo| slo.selection.place.is_some());
@@ -205,7 +212,7 @@ fn retry_layers(
     (is_amplifying(&total) && !layers.is_empty()).then_some(layers)
 }
 
-fn calls_in(log: &CallLog, span: Period) -> impl Iterator<Item = &CallSample> {
+pub(super) fn calls_in(log: &CallLog, span: Period) -> impl Iterator<Item = &CallSample> {
     log.samples.iter().filter(move |call| span.contains(call.start_ns))
 }
 

@@ -35,7 +35,11 @@ impl Walk<'_> {
         if let Some(earlier) = send.and_then(|send| self.wait_in_queue(send, frame)) {
             return Some(earlier);
         }
-        if let Some(sender) = sender.filter(|sender| flow.is_server(*sender)) {
+        let is_on_path = |sender: &NodeIndex| {
+            flow.is_server(*sender)
+                && self.store.as_ref().is_none_or(|nodes| nodes.contains(sender))
+        };
+        if let Some(sender) = sender.filter(is_on_path) {
             let message = flow[step].message();
             let period = since(message.map_or(floor_ns, |message| flow.sent_ns(message)));
             self.push(tracer.hop(sender, node, period), frame, period);
