@@ -29,7 +29,7 @@ PHONE = (390, 844)
 # How long a page may be when it opens, by its class.
 HEIGHTS = {"of-run": 4000, "of-check": 4000, "of-gameday": 5000}
 # Headings that the report of a run must have without scripts.
-HEADINGS = {"Timeline", "Impact", "Anomalies", "Guarantees", "Blast radius", "Faults", "Latency and throughput",
+HEADINGS = {"Timeline", "Impact", "Anomalies", "Guarantees", "Blast radius", "Faults", "Latency",
             "Throughput by function"}
 # Limits on an idle machine: time to the first paint, and length of a task while scrolling.
 FIRST_PAINT_MS = 500

@@ -611,7 +611,7 @@ fn an_outage_is_visible_although_every_operation_ends_ok() {
     let unnoticed = "would have looked normal";
     assert!(!page.contains(unnoticed));
     assert!(html(&without_symptoms(sample::invalid(3_000))).contains(unnoticed));
-    assert!(page.contains("<dt>No responses</dt><dd><b>for 9.0"));
+    assert!(page.contains("<dt>Downtime</dt><dd><b>9.0"));
     let signals = signals(&page);
     let shows = |words: &str| signals.iter().any(|(_, seen)| seen.contains(words));
     assert!(shows("no client gets a response from 19.9"), "{signals:?}");

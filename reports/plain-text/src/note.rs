@@ -38,7 +38,7 @@ pub fn title(note: &Note) -> String {
         Note::TestFailureNotChecked { .. } => "a failed test may hide a wrong answer".into(),
         Note::TestsSkipped { .. } => "some tests never ran".into(),
         Note::RecoveredDuringPause { .. } => "recovery under load was not tested".into(),
-        Note::BusyPolling { member, .. } => format!("{member} polls without sleeping"),
+        Note::BusyPolling { member } => format!("{member} polls without sleeping"),
         Note::StallsAffectMetrics => "latencies and backlogs may be too high".into(),
         Note::FailedWritesNotCounted => "the full disk may not have failed any write".into(),
         Note::OneMemberServesReads => "convergence was not checked".into(),
@@ -91,10 +91,8 @@ pub fn details(note: &Note) -> Option<String> {
         Note::TestsSkipped { count } => {
             format!("the suite skips {} even without faults", crate::text::counted(*count, "tests"))
         }
-        Note::BusyPolling { polls, .. } => format!(
-            "it asked for events {}, which uses up the CPU time of a search; a short sleep in that loop costs almost nothing",
-            counted(*polls, "times")
-        ),
+        Note::BusyPolling { .. } => "it reads the clock in a tight loop, which uses up the CPU time of a search; \
+            a short sleep in that loop costs almost nothing".into(),
         Note::StallsAffectMetrics => "Wrack stalled threads in this seed to look for races".into(),
         Note::FailedWritesNotCounted => "Wrack counts failed writes only with --time virtual".into(),
         Note::OneMemberServesReads => "only one member serves reads".into(),

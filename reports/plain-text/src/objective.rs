@@ -7,6 +7,7 @@ pub mod terms;
 
 use wrack_history::action::is_action;
 use wrack_history::gate::{Measured, Unit};
+use wrack_history::mechanism::Mechanism;
 use wrack_history::objective_chart::Blame;
 use wrack_history::run::{EXTERNAL, Pooled, Slo};
 use wrack_history::{Run, Verdict, duration};
@@ -86,10 +87,14 @@ pub fn cause(run: &Run, place: usize) -> Option<String> {
 /// The mechanism by which the SLO at this place was missed, or else what is known, in full sentences.
 pub fn why(run: &Run, place: usize) -> Option<String> {
     let slo = run.slos.get(place).filter(|slo| slo.met == Some(false))?;
-    let chart = run.picture.objectives.get(place);
-    let mut sentences =
-        chart.map(|chart| mechanism::sentences(run, slo, &chart.mechanisms)).unwrap_or_default();
-    sentences.extend(capacity::busiest_cpu(run, 750_000).map(|line| format!("{line}.")));
+    let cpu = capacity::busiest_cpu(run, 750_000).map(|line| format!("{line}."));
+    let mechanisms = match run.picture.objectives.get(place).map(|chart| &chart.mechanisms[..]) {
+        // A CPU at its limit says more than the times of the bad samples.
+        Some([Mechanism::Occurrences { .. }, rest @ ..]) if cpu.is_some() => rest,
+        all => all.unwrap_or_default(),
+    };
+    let mut sentences = mechanism::sentences(run, slo, mechanisms);
+    sentences.extend(cpu);
     if sentences.is_empty() {
         let needs_no_fault = run.picture.blame(place).and_then(Blame::fault).is_none();
         return capacity::bottleneck(run).filter(|_| needs_no_fault).map(|line| format!("{line}."));

@@ -145,7 +145,7 @@ impl<B: DrawingBackend> Painter<'_, B> {
         let Some(pen) = pen else {
             let (dash, gap) = (6 * self.zoom, 4 * self.zoom);
             return self.area.draw(&DashedPathElement::new(
-                places.into_iter(),
+                places,
                 dash,
                 gap,
                 TARGET.stroke_width(width),

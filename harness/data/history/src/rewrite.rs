@@ -50,7 +50,7 @@ impl<T: Rewrite> Rewrite for Option<T> {
 impl Rewrite for Note {
     fn rewrite(&mut self, change: Change<'_>) {
         match self {
-            Self::BusyPolling { member, .. } => member.rewrite(change),
+            Self::BusyPolling { member } => member.rewrite(change),
             Self::Info(text)
             | Self::UnexplainedAnswers { count: _, first: text }
             | Self::RacesNotSearched { code: text } => text.rewrite(change),

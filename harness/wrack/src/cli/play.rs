@@ -16,7 +16,7 @@ pub struct Play {
     /// Variant of a scenario; by default the reference
     #[arg(long, value_name = "NAME")]
     pub variant: Option<String>,
-    /// Seed of a scenario; by default the seed in its file, or 0. With --generate, it selects the incident, and is random by default
+    /// Seed of a scenario; by default the seed in its file, or 0. With --generate, it selects the day; by default the last one, or a random one
     #[arg(long, value_name = "N")]
     pub seed: Option<Seed>,
     #[command(flatten)]

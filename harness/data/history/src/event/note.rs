@@ -83,12 +83,10 @@ pub enum Note {
         /// Their number in the smoke test.
         count: u64,
     },
-    /// A member asks for events again and again without waiting for them, which makes a run expensive.
+    /// A member polls in a loop that never sleeps, which makes a run expensive.
     BusyPolling {
         /// The name of the member.
         member: SmolStr,
-        /// How often it asked.
-        polls: u64,
     },
     /// Wrack stalled threads in a run with SLOs.
     StallsAffectMetrics,

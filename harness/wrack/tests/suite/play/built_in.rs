@@ -84,7 +84,7 @@ fn every_built_in_step_has_evidence_and_its_runbook_beats_waiting_and_pressing_e
             }
         }
         let postmortem = day.postmortem().unwrap();
-        assert!(!postmortem.markdown().contains("not checked"), "{name}");
+        assert!(!postmortem.markdown().text.contains("not checked"), "{name}");
         for step in postmortem.steps.into_iter().map(Option::unwrap) {
             assert!(step.actions.iter().any(ActionEffect::is_harmful), "{name} {}", step.number);
             let runbook = step.runbook.unwrap();

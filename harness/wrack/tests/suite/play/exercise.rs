@@ -60,7 +60,7 @@ fn everything(day: &mut Day) -> String {
 
 /// The values of a row of the post-mortem's table.
 pub(super) fn row(day: &mut Day, name: &str) -> Vec<String> {
-    let markdown = day.postmortem().unwrap().markdown();
+    let markdown = day.postmortem().unwrap().markdown().text;
     let line = markdown.lines().find(|line| line.starts_with(&format!("| {name} |"))).expect(name);
     line.trim_matches('|').split('|').skip(1).map(|cell| cell.trim().to_owned()).collect()
 }
@@ -110,7 +110,7 @@ fn assert_ends_with_the_last_request(time_to_mitigate: &str, outage_seconds: f64
 #[ignore = "slow"]
 fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
     let mut day = open(&format!("{STEP}{RUNBOOK}"), OUTAGE);
-    assert!(day.postmortem().unwrap().markdown().contains("Nobody has played"));
+    assert!(day.postmortem().unwrap().markdown().text.contains("Nobody has played"));
     // A page needs errors for 14.4 times 0.01% of an hour, which is 5.2 s.
     assert_eq!(send(&mut day, Role::Team, Value::Null)["clock"]["now_ms"], 18_000);
     seek(&mut day, 20_000);
@@ -143,7 +143,7 @@ fn the_numbers_of_a_post_mortem_follow_from_the_times_of_the_actions() {
     let impacts =
         postmortem.steps[0].iter().flat_map(|step| &step.actions).map(|action| action.impact);
     assert_eq!(Vec::from_iter(impacts), [Impact::None, Impact::Helped]);
-    for document in [postmortem.to_string(), postmortem.markdown()] {
+    for document in [postmortem.to_string(), postmortem.markdown().text] {
         assert!(
             document.contains("a standby")
                 && !document.contains("<b>a standby")
@@ -162,7 +162,7 @@ fn an_incident_heals_only_if_the_step_says_so_and_that_is_not_to_the_credit_of_t
     let [team, waiting] = &row(&mut day, "Time to mitigate")[..] else { panic!() };
     assert_ends_with_the_last_request(team, 2.0);
     assert_eq!(team, waiting);
-    assert!(day.postmortem().unwrap().markdown().contains("mitigated 0 incidents"));
+    assert!(day.postmortem().unwrap().markdown().text.contains("mitigated 0 incidents"));
 }
 
 #[test]

@@ -285,7 +285,7 @@ put = { calls = [{ write = 'db' }], promises.no-lost-writes = true }";
     assert!(times[0].starts_with("partly mitigated (the service recovered after"), "{times:?}");
     assert!(times[0].contains("data was lost") && times[1] == "not mitigated", "{times:?}");
     let mut postmortem = day.postmortem().unwrap();
-    assert!(postmortem.markdown().contains("restored the service, but not the data"));
+    assert!(postmortem.markdown().text.contains("restored the service, but not the data"));
     let step = postmortem.steps.remove(0).unwrap();
     let effect_ns = step.actions[0].at_ns + 2 * SECOND;
     let soon = effect_ns..effect_ns + 10 * SECOND;

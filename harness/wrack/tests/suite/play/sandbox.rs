@@ -136,3 +136,18 @@ fn the_sessions_of_built_in_scenarios_are_repeated_by_their_saved_files() {
         is_repeated(&mut sandbox);
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_cut_link_leaves_the_users_and_the_other_replicas_connected() {
+    let parts = "workload.rate = '60/s'\nbalancer.lb = { to = 'api', timeout = '100ms' }\nservice.api.replicas = 3";
+    let mut sandbox = small(&Catalogue::builtin(), parts);
+    send(&mut sandbox, json!({ "type": "toggle-link", "ends": ["api-1", "lb"] }));
+    let saved = send(&mut sandbox, json!({ "type": "save" }));
+    let folder = tempfile::tempdir().unwrap();
+    let path = write(&folder, "saved.toml", saved["download"]["text"].as_str().unwrap());
+    let ran = run(&["run", &path, "--format", "json", "--out", &inside(&folder, "out")]).json();
+    let counts = &ran["runs"][0]["counts"];
+    let [ok, failed, unknown] = ["ok", "fail", "info"].map(|name| counts[name].as_u64().unwrap());
+    assert!(failed + unknown > 0 && ok > 2 * (failed + unknown), "{counts}");
+}

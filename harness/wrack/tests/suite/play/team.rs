@@ -47,7 +47,7 @@ fn the_clock_of_an_exercise_keeps_going_unless_the_facilitator_pauses_it() {
     now_ms(Role::Team, Value::Null, 200);
     assert_eq!(now_ms(Role::Facilitator, json!({ "type": "play" }), 300), (21_000, true));
     assert_eq!(now_ms(Role::Team, Value::Null, 315), (22_000, true));
-    let markdown = day.postmortem().unwrap().markdown();
+    let markdown = day.postmortem().unwrap().markdown().text;
     assert!(markdown.contains("as an exercise") && markdown.contains("paused the clock 1 time"));
 }
 
@@ -75,7 +75,9 @@ fn players_share_two_responders_and_a_look_into_the_past_changes_nothing() {
         Vec::from_iter(timeline.map(|moment| &moment.player)),
         ["<i>first</i>", "second", "second"]
     );
-    for text in [postmortem.to_string(), postmortem.markdown(), part(&present, "history").into()] {
+    for text in
+        [postmortem.to_string(), postmortem.markdown().text, part(&present, "history").into()]
+    {
         assert!(text.contains("first") && !text.contains("<i>first"));
     }
 }
@@ -132,9 +134,9 @@ fn a_diagnosis_is_checked_against_the_fault_or_the_stated_cause() {
         (&stated, OUTAGE, ["wrong", "right kind of failure, wrong component", "correct"]),
         (STEP, &ambiguous, ["not checked"; 3]),
     ] {
-        let mut day = open(day, scenario);
         let diagnoses = [("orders", "host"), ("orders", "release"), ("broker", "release")];
         for ((component, kind), finding) in diagnoses.into_iter().zip(findings) {
+            let mut day = open(day, scenario);
             send(
                 &mut day,
                 Role::Team,
@@ -143,6 +145,34 @@ fn a_diagnosis_is_checked_against_the_fault_or_the_stated_cause() {
             assert_eq!(row(&mut day, "Diagnosis")[0], finding);
         }
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_correct_diagnosis_stays_and_the_facilitator_detects_nothing() {
+    let mut day = open(STEP, OUTAGE);
+    send(&mut day, Role::Facilitator, json!({ "type": "note", "text": "They look sleepy" }));
+    assert!(day.postmortem().unwrap().steps[0].as_ref().unwrap().acknowledged.is_none());
+    for component in ["orders", "broker"] {
+        send(
+            &mut day,
+            Role::Team,
+            json!({ "type": "diagnose", "component": component, "kind": "host" }),
+        );
+    }
+    assert_eq!(row(&mut day, "Diagnosis")[0], "correct");
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_action_can_be_cancelled_only_before_it_takes_effect() {
+    let mut day = exercise();
+    let cancel = json!({ "command": { "type": "undo", "index": 0 } });
+    ask(&mut day, Role::Team, act("", "restart", "broker"), 0);
+    assert!(ask(&mut day, Role::Team, cancel.clone(), 1)["problem"].is_null());
+    assert!(day.postmortem().unwrap().steps[0].as_ref().unwrap().actions.is_empty());
+    ask(&mut day, Role::Team, act("", "restart", "broker"), 2);
+    assert!(!ask(&mut day, Role::Team, cancel, 60)["problem"].is_null());
 }
 
 #[test]

@@ -26,6 +26,7 @@ mod stacks;
 mod surroundings;
 mod themes;
 mod verdicts;
+mod wire;
 
 use std::fs;
 use std::path::Path;

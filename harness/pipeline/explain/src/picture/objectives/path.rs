@@ -265,7 +265,13 @@ impl<'a> Walk<'a> {
             });
             self.store =
                 store.filter(|_| origin != flow[arrival].node).map(|part| part.nodes.clone());
-            self.back_from((arrival, None), frame);
+            // Before its last delivery, an event was not at the consumer, whatever that worked on.
+            let delivery = self.last_delivery(arrival);
+            let delivered_ns = delivery.map_or(0, |message| flow.sent_ns(message));
+            self.back_from((arrival, None), frame.clip(delivered_ns, u64::MAX));
+            if let Some(message) = delivery {
+                self.back_from((flow[message].sent, delivery), frame.clip(0, delivered_ns));
+            }
             self.blame_stopped_receiver(flow[arrival].node);
             return Some(());
         }
@@ -275,7 +281,7 @@ impl<'a> Walk<'a> {
             self.operation.filter(|_| tracer.run.call_graph.is_some()).and_then(|operation| {
                 let queued =
                     flow.noting(operation).filter(|(_, fact)| matches!(fact, Fact::Queued { .. }));
-                queued.map(|(step, _)| step).filter(|step| flow[*step].node != origin).last()
+                queued.map(|(step, _)| step).rfind(|step| flow[*step].node != origin)
             });
         if let Some(step) = noted.filter(|step| frame.period.contains(flow[*step].ns)) {
             self.back_from((step, None), frame.clip(0, flow[step].ns));

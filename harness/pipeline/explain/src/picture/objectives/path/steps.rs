@@ -9,6 +9,8 @@ use super::{Frame, Walk};
 use crate::picture::objectives::harm::Period;
 use crate::slice::flow::{Message, MessageId, Step, StepId, Trigger, operations_of};
 
+/// The message with which the queue of an architecture hands out events.
+const EVENTS: &str = "Events";
 /// An unanswered call is followed through this many nodes.
 const HOPS_MAX: u8 = 3;
 /// An event that was handed out after this many others has waited in a queue.
@@ -62,13 +64,22 @@ impl Walk<'_> {
         Some((earlier, flow[earlier].sent.last().copied()))
     }
 
+    /// The last message with which an architecture's queue handed out the followed event before a step.
+    pub(super) fn last_delivery(&self, before: StepId) -> Option<MessageId> {
+        let flow = &self.tracer.flow;
+        let carrying = flow.carrying(self.operation.filter(|_| self.store.is_none())?);
+        let mut deliveries =
+            carrying.filter(|it| flow[*it].kind == EVENTS && flow[*it].sent < before);
+        deliveries.next_back().filter(|_| self.tracer.run.service_map.is_some())
+    }
+
     /// Accounts for the time until an architecture's queue handed out the followed event with this message, if its consumer
     /// or other events explain that time. Returns the point at which that wait began.
     fn wait_in_queue(&mut self, send: MessageId, frame: Frame) -> Option<Point> {
         let tracer = self.tracer;
         let flow = &tracer.flow;
         let Message { from, to, sent, kind, .. } = flow[send];
-        if tracer.run.service_map.is_none() || kind != "Events" || !self.is_own(send) {
+        if tracer.run.service_map.is_none() || kind != EVENTS || !self.is_own(send) {
             return None;
         }
         let (queued, _) = flow
@@ -97,12 +108,18 @@ impl Walk<'_> {
         let (passed_over, ahead): (Vec<_>, Vec<_>) =
             answers.partition(|it| flow[*it].operations.iter().all(is_later));
         if passed_over.len() < AHEAD_MIN {
-            // The consumer's time for the events ahead is this event's wait.
-            if ahead.len() < AHEAD_MIN || tracer.stopped(to, period).is_some() {
+            if tracer.stopped(to, period).is_some() {
                 return None;
             }
-            self.push(WaitKind::Queue.at(to), frame, period);
-            return Some((queued, None));
+            // The consumer's time for the events ahead is this event's wait.
+            if ahead.len() >= AHEAD_MIN {
+                self.push(WaitKind::Queue.at(to), frame, period);
+                return Some((queued, None));
+            }
+            let attempt = attempt?;
+            let wait = WaitKind::Redelivery.between(from, flow[attempt].to);
+            self.push(wait, frame, period.clip(flow.sent_ns(attempt), u64::MAX));
+            return Some((flow[attempt].sent, Some(attempt)));
         }
         let last = passed_over.last()?;
         let has_queued = ahead.iter().filter(|it| *it > last).count() >= AHEAD_MIN;
