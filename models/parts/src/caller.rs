@@ -359,7 +359,7 @@ impl<'a> Caller<'a> {
         let _trial = call.count_trial(request.is_trial());
         let answer = self.process.within(timeout_ns, self.send(call, replica.id)).await;
         let result = self.interpret(call, answer);
-        request.end(call.link, self.process, result.is_ok());
+        request.end(call.link, self.process, result.as_ref().err());
         result
     }
 

@@ -161,6 +161,8 @@ pub struct Breaker {
     pub open_ns: u64,
     /// Whether that attempt decides if it closes. Otherwise it closes when its time is up.
     pub has_trial: bool,
+    /// Whether an error response is a failure.
+    pub counts_errors: bool,
 }
 
 /// Active health checks.

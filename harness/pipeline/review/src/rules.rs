@@ -157,7 +157,10 @@ impl Rules<'_> {
                 victims
             }
             Failure::Rollout { part } => {
-                all_of(Weakness::Rollout { part: part.clone() }, LINGERING)
+                // The time in which a slow rollout only waits must not dilute its errors.
+                let lasts_ns = self.timing.for_failure(self.subject, failure).failure_ns();
+                let threshold = LINGERING * self.timing.failure_ns() / lasts_ns;
+                all_of(Weakness::Rollout { part: part.clone() }, threshold)
             }
             Failure::Hang { part } | Failure::Slow { part, .. } => {
                 spread::victims(self, failure, part, seen)

@@ -57,7 +57,7 @@ impl Caller<'_> {
         let result = self.interpret(call, answer);
         request
             .into_iter()
-            .for_each(|request| request.end(call.link, self.process, result.is_ok()));
+            .for_each(|request| request.end(call.link, self.process, result.as_ref().err()));
         result
     }
 

@@ -4,13 +4,13 @@ use std::cell::{Cell, RefCell};
 
 use smallvec::SmallVec;
 use wrack_architecture::{Balancing, Link, PartKind};
-use wrack_history::call_graph::RestraintReason;
+use wrack_history::call_graph::{CallError, RestraintReason};
 use wrack_history::digest::Digest;
 use wrack_sim::NodeId;
 use wrack_sim::client::RetryBudget;
 
 use super::breaker::{BreakerState, Pass};
-use super::{Caller, OpenCall};
+use super::{Caller, Failure, OpenCall};
 use crate::Deployment;
 use crate::process::Process;
 use crate::slots::Slots;
@@ -149,7 +149,9 @@ impl InFlight<'_> {
         self.pass.is_some_and(|pass| pass.is_trial)
     }
 
-    pub fn end(self, link: &LinkState<'_>, process: &Process<'_>, is_ok: bool) {
+    pub fn end(self, link: &LinkState<'_>, process: &Process<'_>, failure: Option<&Failure>) {
+        let counts_errors = link.settings.ejection.is_some_and(|ejection| ejection.counts_errors);
+        let is_ok = failure.is_none_or(|it| it.error == CallError::Error && !counts_errors);
         let Replica { id, ejection, .. } = self.replica;
         let may_eject = || link.may_eject(process.deployment);
         if self.pass.is_some_and(|pass| ejection.record(process, pass, is_ok, may_eject)) {

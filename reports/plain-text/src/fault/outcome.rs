@@ -134,7 +134,7 @@ pub fn explanation(action: &ResolvedFault, outcome: &ActionOutcome) -> Option<St
             crate::capacity::why_killed(*reason)
         ),
         ActionReason::NotRestarted { nodes } => {
-            format!("the fault phase ended before {} had restarted", names(nodes))
+            format!("the fault phase ended before the restart of {} was complete", names(nodes))
         }
         ActionReason::CommandFailed { node, error } => {
             format!("its command failed on {}: {error}", text::label(node))

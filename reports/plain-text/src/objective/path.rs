@@ -241,7 +241,7 @@ fn activity(run: &Run, wait: &Wait) -> String {
         WaitKind::Backoff => format!("backing off between retries at {node}"),
         WaitKind::Blocked => {
             format!(
-                "in {node}, behind an earlier event with the same key that was not confirmed yet"
+                "in {node}, behind an earlier event of its key or partition that was not confirmed yet"
             )
         }
         WaitKind::Redelivery => {

@@ -66,7 +66,17 @@ pub fn time_without_service(run: &Run) -> Vec<Outage> {
     let mut times: Vec<u64> = ok.map(|one| one.complete.ns.saturating_sub(one.invoke.ns)).collect();
     let middle = times.len() / 2;
     let usual_ns = if times.is_empty() { 0 } else { *times.select_nth_unstable(middle).1 };
-    without(is_served, run, usual_ns.saturating_mul(3))
+    let mut outages = without(is_served, run, usual_ns.saturating_mul(3));
+    outages.retain(|outage| !is_one_slow_request(run, outage));
+    outages
+}
+
+/// Whether only one request waited, which others had overtaken and which succeeded in the end.
+fn is_one_slow_request(run: &Run, outage: &Outage) -> bool {
+    let is_slow_success = |one: &Operation| {
+        one.is_ok() && one.complete.ns == outage.to_ns && one.invoke.ns < outage.from_ns
+    };
+    outage.operations == 1 && run.history.operations.iter().any(is_slow_success)
 }
 
 fn with_only_failures(run: &Run) -> Vec<Outage> {

@@ -81,8 +81,18 @@ fn of_requests(percent: i64, containers: &[Field<'_>]) -> Option<u64> {
 /// A percentage of what the whole pod requests, with its sidecars.
 fn of_request(percent: i64, objects: &Objects<'_>) -> Option<u64> {
     let own = objects.container.label("name");
-    let sidecars =
-        objects.pod().key("containers").items().into_iter().filter(|it| it.label("name") != own);
+    let pod = objects.pod();
+    let native = pod
+        .key("initContainers")
+        .items()
+        .into_iter()
+        .filter(|it| it.label("restartPolicy") == Some("Always"));
+    let sidecars = pod
+        .key("containers")
+        .items()
+        .into_iter()
+        .filter(|it| it.label("name") != own)
+        .chain(native);
     let sidecars = sidecars.map(|it| it.named(it.label("name").unwrap_or_default()));
     of_requests(percent, &Vec::from_iter([objects.container.clone()].into_iter().chain(sidecars)))
 }

@@ -234,6 +234,8 @@ fn outliers(detection: &Field<'_>, balancer: &Field<'_>, keys: &mut Keys) {
     };
     keys.set("callers.eject.failures", failures);
     keys.set("callers.eject.trial", false);
+    // An error response is a 500, which is no gateway error.
+    keys.set("callers.eject.errors", errors > 0);
     keys.set(
         "callers.eject.for",
         detection.key("baseEjectionTime").duration().unwrap_or("30s".into()),

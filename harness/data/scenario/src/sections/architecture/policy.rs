@@ -127,6 +127,11 @@ const TRIAL: ParameterInfo = ParameterInfo::flag(
     true,
     "Whether one attempt decides if the replica returns. With `false`, it returns, and its failures count from zero, as in Envoy.",
 );
+const ERRORS: ParameterInfo = ParameterInfo::flag(
+    "errors",
+    true,
+    "Whether error responses count as failures. Timeouts, overload and failed connections always do.",
+);
 /// The window of resilience4j.
 const WINDOW_OF_SHARE: i64 = 100;
 const FOR: ParameterInfo = ParameterInfo::duration(
@@ -144,7 +149,7 @@ const BREAKER: Key = Key::optional(
 const EJECT: Key = Key::optional(
     "eject",
     Form::AnyOf(&[
-        Form::Table(&Table::of_parameters(&[AT_MOST, TRIAL]).including(&[BREAKER_TABLE])),
+        Form::Table(&Table::of_parameters(&[AT_MOST, TRIAL, ERRORS]).including(&[BREAKER_TABLE])),
         Form::Flag,
     ]),
     "A circuit breaker for each replica of the callee.",
@@ -518,15 +523,17 @@ fn breaker(fields: &mut Fields, scope: &Scope) -> Breaker {
         calls_min: calls_min.min(window) as u32,
         open_per_million_max: 1_000_000,
         has_trial: true,
+        counts_errors: true,
         open_ns: given.duration(FOR.name),
     }
 }
 
 fn ejection(fields: &mut Fields, scope: &Scope) -> Breaker {
-    let given = parameters::read(fields, &[AT_MOST, TRIAL], scope).settings;
+    let given = parameters::read(fields, &[AT_MOST, TRIAL, ERRORS], scope).settings;
     Breaker {
         open_per_million_max: given.per_million(AT_MOST.name).unwrap_or(1_000_000),
         has_trial: given.flag(TRIAL.name) != Some(false),
+        counts_errors: given.flag(ERRORS.name) != Some(false),
         ..breaker(fields, scope)
     }
 }

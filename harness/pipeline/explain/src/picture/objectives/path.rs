@@ -413,8 +413,10 @@ fn summarise(run: &Run, waterfall: &Waterfall, good: &[Waterfall]) -> PathSummar
         .rfind(|wait| wait.kind != WaitKind::Redirected)
         .or_else(|| failures().next_back());
     // A long wait explains a timeout. Without one, the timeout itself is too short.
-    let has_long_wait =
-        run.call_graph.is_none() || waits.first().is_some_and(|spent| 3 * spent.ns >= length_ns);
+    let is_long = |spent: &TimeSpent| {
+        3 * spent.ns >= length_ns && spent.usual_ns.is_none_or(|ns| spent.ns > ns)
+    };
+    let has_long_wait = run.call_graph.is_none() || waits.first().is_some_and(is_long);
     let refusal = failure.filter(|failure| {
         !(has_long_wait && failure.kind == WaitKind::Failed(CallError::Timeout))
             && (!is_served || has_backed_off)
