@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use wrack_architecture::{Architecture, DataId, WORKLOAD};
+use wrack_architecture::{Architecture, DataId, Shape, WORKLOAD};
+use wrack_history::load::Workload;
 use wrack_history::{SmolStr, Value};
 use wrack_scenario::Scenario;
 use wrack_sim::NodeId;
-use wrack_sim::workloads::{Entry, Planner};
+use wrack_sim::workloads::{Entry, Planner, append_set};
 
 use super::views;
 
@@ -20,6 +21,27 @@ pub(crate) fn with_values(planner: Planner, architecture: Arc<Architecture>) -> 
         let only_reads = architecture.endpoint(question.function)?.only_reads();
         Some(if only_reads { Value::Nil } else { question.unique.into() })
     }))
+}
+
+/// The load on the sets that users read, as the workload `append-set`. It decides when a long run moves on to new keys.
+///
+/// `None` if users read no set, or if they use a counter, whose initial value would be there again for each new key.
+pub(crate) fn on_sets(scenario: &Scenario) -> Option<Workload> {
+    let architecture = scenario.architecture.as_deref()?;
+    let shape = |data: DataId| architecture.table(data).shape;
+    let returned = architecture.endpoints.iter().filter_map(|endpoint| endpoint.returns);
+    let sets = Vec::from_iter(returned.filter(|data| shape(*data) == Shape::Set));
+    let mut tables = architecture.stores().flat_map(|(_, store)| &store.tables);
+    if sets.is_empty() || tables.any(|table| table.shape == Shape::Counter) {
+        return None;
+    }
+    let weight = |(name, weight): &(SmolStr, u32)| {
+        let mut changes = architecture.endpoint(name).into_iter().flat_map(|it| &it.changes);
+        let adds = changes.any(|change| sets.contains(&change.data));
+        (if adds { "add" } else { "read" }.into(), *weight)
+    };
+    let mix = scenario.workload.mix.iter().map(weight).collect();
+    Some(Workload { name: append_set::ENTRY.info.name.into(), mix, ..scenario.workload.clone() })
 }
 
 /// The public endpoints that only read.

@@ -75,7 +75,8 @@ fn later_generations(scenario: &Scenario) -> BTreeSet<u32> {
 
 /// When keys whose objects grow are retired.
 pub fn generations(scenario: &Scenario) -> Generations {
-    let workload = &scenario.workload;
+    let on_sets = crate::architecture::clients::on_sets(scenario);
+    let workload = on_sets.as_ref().unwrap_or(&scenario.workload);
     let length_ns = u128::from(phases(scenario).quiet_end_ns).max(1);
     let usual = u128::from(scenario.operations_expected().saturating_sub(workload.keys.into()));
     let with_surges = usual + usual * u128::from(surplus_ns(scenario)) / length_ns;
@@ -87,7 +88,7 @@ pub fn generations(scenario: &Scenario) -> Generations {
     let is_asked = workload.settings.integer(WRITES_PER_KEY.name).is_some();
     let retires = generations.count() > 1
         && scenario.operations.is_none()
-        && (is_asked || takes_new_keys(scenario));
+        && (is_asked || on_sets.is_some() || takes_new_keys(scenario));
     if retires { generations } else { Generations::ONE }
 }
 
