@@ -12,6 +12,7 @@ use wrack_reports::play::{self, LogQuery, Role, SettingRow, Sight};
 use wrack_scenario::{Change, settable_client_keys};
 
 use crate::moves::CLIENTS;
+use crate::moves::TimedMove;
 use crate::protocol::{ClockView, Response, Tab, View};
 use crate::settings;
 use crate::stage::{Outcome, Rules, Stage};
@@ -20,6 +21,7 @@ use crate::stage::{Outcome, Rules, Stage};
 pub(crate) struct Inspector<'a> {
     pub stage: &'a Stage,
     pub outcome: &'a Outcome,
+    pub moves: &'a [TimedMove],
     /// The changes that belong to the story.
     pub changes: &'a [Change],
     pub now_ns: u64,
@@ -43,7 +45,16 @@ impl Inspector<'_> {
         let sight = if self.role == Role::Sandbox { Sight::Network } else { Sight::Monitoring };
         let parts = BTreeMap::from([
             ("map", play::map(observation, self.now_ns, sight, self.node())),
-            ("controls", self.stage.controls(&self.view.node, self.role, observation, self.now_ns)),
+            (
+                "controls",
+                self.stage.controls(
+                    &self.view.node,
+                    self.role,
+                    observation,
+                    self.moves,
+                    self.now_ns,
+                ),
+            ),
             ("inspector", self.looked_up()),
         ]);
         let nodes =

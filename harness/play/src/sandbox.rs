@@ -150,6 +150,7 @@ impl Sandbox {
         let inspector = Inspector {
             stage: &self.stage,
             outcome: &self.outcome,
+            moves: &self.record.moves,
             changes: &[],
             now_ns: clock.now_ns(),
             view,

@@ -1,12 +1,15 @@
 //! The settings of a played system: their values at a time, and the values that a slider offers.
 
+use std::collections::BTreeSet;
+
 use toml::{Table, Value};
+use wrack_architecture::PartKind;
 use wrack_history::action::{ActionKind, RATE, VARIANT};
 use wrack_history::catalogue::{DesignInfo, ParameterInfo, ParameterKind};
 use wrack_history::duration::{MILLISECOND, SECOND};
 use wrack_history::setting::Delay;
 use wrack_history::sort::OrderBy;
-use wrack_history::{Run, Setting, Settings};
+use wrack_history::{Run, Setting, Settings, SmolStr};
 use wrack_plain_text::fault::action_setting;
 use wrack_scenario::{Scenario, settable_client_keys, settable_parameters};
 
@@ -23,6 +26,15 @@ pub(crate) struct Dial {
     pub key: String,
     pub doc: &'static str,
     pub stops: Vec<Setting>,
+    /// Present if it belongs to a service of an architecture. A rolling restart then deploys the change.
+    pub call: Option<CallSetting>,
+}
+
+/// A setting of the calls that a service makes to another part.
+pub(crate) struct CallSetting {
+    pub service: SmolStr,
+    pub callee: SmolStr,
+    pub name: &'static str,
 }
 
 impl Dial {
@@ -112,16 +124,53 @@ fn flatten(key: String, value: &Value, rows: &mut Vec<(String, String)>) {
     }
 }
 
-/// The dials of the clients and of the design.
+/// The dials of the clients, and of the design or the services.
 pub(crate) fn of_operators(scenario: &Scenario, design: &DesignInfo) -> Vec<Dial> {
     let initial = initial(scenario);
     let of_clients = settable_client_keys().map(|info| ("client", info));
     let all = of_clients.chain(settable_parameters(design).map(|info| ("design", info)));
     let dials = all.map(|(section, info)| {
         let key = format!("{section}.{}", info.name);
-        Dial { stops: stops(info, initial.0.get(key.as_str())), doc: info.doc, key }
+        Dial { stops: stops(info, initial.0.get(key.as_str())), doc: info.doc, key, call: None }
     });
-    dials.filter(|dial| dial.stops.len() > 1).collect()
+    dials.filter(|dial| dial.stops.len() > 1).chain(of_calls(scenario)).collect()
+}
+
+/// The timeout, the attempts and the limit of each call between the parts of an architecture.
+fn of_calls(scenario: &Scenario) -> Vec<Dial> {
+    let Some(architecture) = &scenario.architecture else { return Vec::new() };
+    let integers = |values: &[i64]| Vec::from_iter(values.iter().copied().map(Setting::Integer));
+    let settings = [
+        (
+            "timeout",
+            "How long an attempt waits for its answer.",
+            with(durations(0), None, Setting::Duration),
+        ),
+        ("attempts", "How often a call is tried.", integers(&[1, 2, 3, 5])),
+        (
+            "limit",
+            "How many calls a replica can have in flight.",
+            integers(&[1, 2, 5, 10, 20, 50, 100]),
+        ),
+    ];
+    let mut dials = Vec::new();
+    for part in &architecture.parts {
+        let PartKind::Service(service) = &part.kind else { continue };
+        let callees = service.links.iter().map(|link| &architecture.part(link.to[0]).name);
+        for callee in BTreeSet::from_iter(callees.filter(|callee| **callee != part.name)) {
+            dials.extend(settings.iter().map(|(name, doc, stops)| Dial {
+                key: format!("service.{}.to.{callee}.{name}", part.name),
+                doc,
+                stops: stops.clone(),
+                call: Some(CallSetting {
+                    service: part.name.clone(),
+                    callee: callee.clone(),
+                    name,
+                }),
+            }));
+        }
+    }
+    dials
 }
 
 /// The dials that only a sandbox has: the request rate, and the variant.
@@ -135,12 +184,14 @@ pub(crate) fn of_sandbox(scenario: &Scenario, design: &DesignInfo) -> Vec<Dial> 
         key: RATE.into(),
         doc: "The requests per second of all clients together.",
         stops: rates,
+        call: None,
     };
     let variants = design.variants.iter().map(|variant| Setting::Choice(variant.name.into()));
     let variant = Dial {
         key: VARIANT.into(),
         doc: "Restarts the nodes with another variant of the design.",
         stops: variants.collect(),
+        call: None,
     };
     let rate = scenario.can_set_rate().then_some(rate);
     rate.into_iter().chain([variant]).filter(|dial| dial.stops.len() > 1).collect()

@@ -1,6 +1,7 @@
 //! A scenario that people play with: it turns their moves into a scenario file, and runs that file.
 
 mod offers;
+mod versions;
 
 use toml::{Table, Value};
 use wrack_explain::picture::observation::observe;
@@ -143,7 +144,7 @@ impl Stage {
             return Err(format!("A run can have at most {MOVES_MAX} moves."));
         }
         let sections = moves.iter().enumerate().map(|(index, timed)| self.section(index, timed));
-        let sections = sections.collect::<Result<String, _>>()?;
+        let sections = sections.collect::<Result<String, _>>()? + &self.versions(moves);
         let why = match self.read(&self.scenario, &sections) {
             Ok((text, scenario)) => return Ok(Composed { text, scenario, beyond_model: None }),
             Err(why) => why,
@@ -321,12 +322,16 @@ impl Stage {
         if let Move::Set { key, value } = &timed.what {
             let dial = self.dials.iter().find(|dial| dial.key == *key).ok_or_else(unavailable)?;
             let value = dial.toml(dial.stop(value).ok_or_else(unavailable)?);
-            match key.split_once('.') {
-                Some((section, name)) => {
-                    keys.insert(section.into(), Table::from_iter([(name.to_owned(), value)]).into())
+            match (&dial.call, key.split_once('.')) {
+                (Some(call), _) => keys.extend(versions::rollout(call, index)),
+                (None, Some((section, name))) => {
+                    keys.insert(
+                        section.into(),
+                        Table::from_iter([(name.to_owned(), value)]).into(),
+                    );
                 }
-                None => keys.insert(key.clone(), value),
-            };
+                (None, None) => drop(keys.insert(key.clone(), value)),
+            }
         }
         keys.insert("at".into(), format(timed.at_ns).into());
         if let Some(until_ns) = timed.until_ns {

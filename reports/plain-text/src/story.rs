@@ -2,6 +2,7 @@
 
 use wrack_history::Run;
 use wrack_history::duration::seconds;
+use wrack_history::event::LogEntry;
 
 use crate::document::{Document, Line};
 use crate::{cause, log, summary, text};
@@ -39,7 +40,8 @@ pub(crate) fn sections(run: &Run) -> Document {
 /// The last log lines before the first anomaly, or before the end of a run without one.
 pub(crate) fn last_log_lines(run: &Run, count: usize) -> Document {
     let until_ns = summary::first_anomaly(run).and_then(|first| first.at_ns).unwrap_or(u64::MAX);
-    let lines = run.picture.logs.iter().map(|line| {
+    let own = run.picture.logs.iter().filter(|line| !matches!(line.entry, LogEntry::Stall(_)));
+    let lines = own.map(|line| {
         (line.ns, format!("{}: {}", text::node(run, line.node), log::line(&line.entry)))
     });
     let mut lines = last(lines, until_ns);

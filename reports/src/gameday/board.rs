@@ -16,10 +16,14 @@ use crate::plot::band::Band;
 use lanes::Change;
 use plot::Plot;
 
+/// The first charts show what users see. The others are folded, unless they have a limit.
+const OPEN_CHARTS: usize = 4;
+
 #[derive(Template)]
 #[template(path = "gameday-board.html")]
 pub(super) struct Board {
     plots: Vec<Plot>,
+    folded_plots: Vec<Plot>,
     lanes: Vec<Plot>,
     /// The latest one first.
     changes: Vec<Change>,
@@ -43,8 +47,16 @@ impl Board {
         let axis = Axis::time(intervals.end_ns()).with_faults(faults, None);
         let lanes = [("Nodes", nodes), ("Clients", clients), ("Alerts", alerts)].into_iter();
         let lanes = lanes.filter(|(_, lanes)| !lanes.is_empty());
+        let plots = |is_open: bool| {
+            let numbered = charts.iter().enumerate();
+            let chosen = numbered.filter(|(index, chart)| {
+                is_open == (*index < OPEN_CHARTS || chart.limit.is_some())
+            });
+            chosen.map(|(_, chart)| Plot::of(chart, *intervals, &axis)).collect()
+        };
         Self {
-            plots: charts.iter().map(|chart| Plot::of(chart, *intervals, &axis)).collect(),
+            plots: plots(true),
+            folded_plots: plots(false),
             lanes: lanes
                 .map(|(title, lanes)| lanes::plot(title, lanes, *intervals, &axis))
                 .collect(),

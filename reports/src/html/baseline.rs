@@ -25,6 +25,8 @@ use crate::text;
 
 /// Numbers that differ by at most this many thousandths of the larger one count as equal.
 const SAME_PER_MILLE: u128 = 10;
+const HASH: &str = "Scenario hash";
+const CHANGES_CHARS_MAX: usize = 400;
 
 #[derive(Template)]
 #[template(path = "baseline.html")]
@@ -91,14 +93,39 @@ fn identity(baseline: &Run, run: &Run) -> Vec<[String; 3]> {
     let fields: [Field; 7] = [
         ("Wrack", |run| text::label(&run.wrack_version)),
         ("Scenario", |run| text::label(&run.scenario)),
-        ("Scenario hash", |run| text::label(&run.scenario_hash)),
+        (HASH, |run| text::label(&run.scenario_hash)),
         ("Design", |run| text::label(&run.design)),
         ("Variant", |run| text::label(&run.variant)),
         ("Seed", |run| run.whole_seed().to_string()),
         ("Engine", |run| text::label(&run.engine)),
     ];
     let differ = fields.into_iter().filter(|(_, of)| of(baseline) != of(run));
-    differ.map(|(what, of)| [what.into(), of(baseline), of(run)]).collect()
+    let mut rows = Vec::from_iter(differ.map(|(what, of)| [what.into(), of(baseline), of(run)]));
+    let changed = [only_in(baseline, run), only_in(run, baseline)];
+    if changed.iter().any(|lines| !lines.is_empty()) {
+        rows.retain(|[what, ..]| what != HASH);
+        let [before, now] = changed.map(|lines| text::clip(&lines.join("; "), CHANGES_CHARS_MAX));
+        rows.push(["Lines that differ".into(), before, now]);
+    }
+    rows
+}
+
+/// The lines of a run's scenario that the other's lacks, each with its section.
+fn only_in(run: &Run, other: &Run) -> Vec<String> {
+    let known = BTreeSet::from_iter(lines(&other.scenario_source));
+    lines(&run.scenario_source).filter(|line| !known.contains(line)).collect()
+}
+
+fn lines(source: &str) -> impl Iterator<Item = String> {
+    let mut section = "";
+    let lines = source.lines().map(str::trim);
+    lines.filter(|line| !line.is_empty() && !line.starts_with('#')).filter_map(move |line| {
+        if line.starts_with('[') {
+            section = line;
+            return None;
+        }
+        Some(format!("{section} {line}").trim_start().to_owned())
+    })
 }
 
 /// The verdict and all guarantees of both runs.

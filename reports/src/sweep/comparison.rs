@@ -23,7 +23,8 @@ pub(crate) use notes::notes;
 /// The first table has all SLOs, and other metrics up to this number of columns, including the axes.
 const COLUMNS_MIN: usize = 4;
 
-/// The metrics of the first table: the SLOs, the least available endpoint, and then the metrics whose medians differ most.
+/// The metrics of the first table: the SLOs, the least available endpoint, the metrics whose medians differ most, and
+/// the prices that differ.
 pub(crate) fn key_metrics(comparison: &Comparison) -> Vec<&MetricSummary> {
     let mut all = metrics(comparison);
     let slos = all.iter().filter(|metric| metric.objective.is_some()).count();
@@ -33,7 +34,12 @@ pub(crate) fn key_metrics(comparison: &Comparison) -> Vec<&MetricSummary> {
         all[slos..=slos + worst].rotate_right(1);
         columns = columns.max(slos + 1);
     }
-    all.truncate(columns);
+    let is_price = |metric: &&MetricSummary| {
+        ["degraded-answers", "replicas"].contains(&metric.name.as_str())
+            && similarity_percent(comparison, &metric.name) < 100
+    };
+    let rest = all.split_off(columns.min(all.len()));
+    all.extend(rest.into_iter().filter(is_price));
     all
 }
 

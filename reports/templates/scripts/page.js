@@ -14,6 +14,10 @@ function followAddress() {
 function connectNavigation() {
   const contents = $('.contents'), unfold = $('.unfold');
   addEventListener('hashchange', followAddress);
+  $('.views')?.addEventListener('change', event => {
+    const kept = location.hash.slice(1).split('&').filter(part => part.includes('=') && !part.startsWith('view='));
+    history.replaceState(null, '', `#${[...kept, event.target.id.replace('-', '=')].join('&')}`);
+  });
   contents.addEventListener('click', event => { if (event.target.matches('a')) contents.open = false; });
   addEventListener('keydown', event => {
     if (event.key !== 'Escape' || !contents.open) return;

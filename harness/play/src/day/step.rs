@@ -146,6 +146,7 @@ impl LiveStep {
         Inspector {
             stage: &self.stage,
             outcome: &self.outcome,
+            moves: &self.record.moves,
             changes: &self.changes,
             now_ns: view.shown_ns(self.now_ns()),
             view,

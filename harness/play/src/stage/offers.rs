@@ -14,9 +14,9 @@ use wrack_plain_text::text;
 use wrack_reports::play::{Button, Controls, Role, Slider};
 
 use super::{Rules, Stage};
-use crate::moves::{CLIENTS, Kind, Move};
+use crate::moves::{CLIENTS, Kind, Move, TimedMove};
 use crate::protocol::Command;
-use crate::settings;
+use crate::settings::{self, Dial};
 
 const SHED_PERCENTS: [u32; 3] = [25, 50, 90];
 const SURGE_MULTIPLIERS: [u32; 3] = [2, 3, 5];
@@ -43,6 +43,7 @@ impl Stage {
         node: &str,
         role: Role,
         observation: &Observation,
+        moves: &[TimedMove],
         now_ns: u64,
     ) -> String {
         let run = &observation.run;
@@ -59,6 +60,8 @@ impl Stage {
             Controls {
                 title: format!("Act on {}", text::label(node)),
                 buttons: buttons(self.of_node(node)),
+                sliders: self.sliders_of_service(node, moves, now_ns),
+                needs_confirmation: !self.is_sandbox(),
                 ..Controls::default()
             }
         } else {
@@ -236,21 +239,49 @@ impl Stage {
     }
 
     fn sliders(&self, current: &Settings) -> Vec<Slider> {
-        let sliders = self.dials.iter().map(|dial| {
-            let mut stops =
-                Vec::from_iter(dial.stops.iter().map(|stop| action_setting(&dial.key, stop)));
-            let value = current
-                .0
-                .get(dial.key.as_str())
-                .map_or("not set".into(), |value| action_setting(&dial.key, value));
-            let current = stops.iter().position(|stop| *stop == value).unwrap_or(stops.len());
-            if current == stops.len() {
-                stops.push(value);
-            }
-            let command =
-                Command::Act(Move::Set { key: dial.key.clone(), value: String::new() }).to_json();
-            Slider { label: dial.key.clone(), note: dial.doc.into(), command, stops, current }
+        let general = self.dials.iter().filter(|dial| dial.call.is_none());
+        let sliders = general.map(|dial| {
+            let value = current.0.get(dial.key.as_str());
+            slider(
+                dial,
+                &dial.key,
+                value.map_or("not set".into(), |value| action_setting(&dial.key, value)),
+            )
         });
         sliders.collect()
     }
+
+    /// The settings of the calls that this node's service makes.
+    fn sliders_of_service(&self, node: &str, moves: &[TimedMove], now_ns: u64) -> Vec<Slider> {
+        let Some(architecture) = &self.scenario.architecture else { return Vec::new() };
+        let mut parts = architecture.parts.iter();
+        let part = parts.find(|part| architecture.nodes_of(part).iter().any(|name| name == node));
+        let mut current = BTreeMap::from_iter(settings::of_part(&self.scenario, node));
+        let mut made = Vec::from_iter(moves.iter().filter(|timed| timed.stands_at(now_ns)));
+        made.order_by(|timed| timed.at_ns);
+        for timed in made {
+            if let Move::Set { key, value } = &timed.what {
+                current.insert(key.clone(), value.clone());
+            }
+        }
+        let sliders = self.dials.iter().filter_map(|dial| {
+            let call = dial
+                .call
+                .as_ref()
+                .filter(|call| part.is_some_and(|part| part.name == call.service))?;
+            let value = current.remove(&dial.key).unwrap_or("default".into());
+            Some(slider(dial, &format!("{} to {}", call.name, text::label(&call.callee)), value))
+        });
+        sliders.collect()
+    }
+}
+
+fn slider(dial: &Dial, label: &str, value: String) -> Slider {
+    let mut stops = Vec::from_iter(dial.stops.iter().map(|stop| action_setting(&dial.key, stop)));
+    let current = stops.iter().position(|stop| *stop == value).unwrap_or(stops.len());
+    if current == stops.len() {
+        stops.push(value);
+    }
+    let command = Command::Act(Move::Set { key: dial.key.clone(), value: String::new() }).to_json();
+    Slider { label: label.into(), note: dial.doc.into(), command, stops, current }
 }

@@ -1,9 +1,10 @@
 //! The figures that a sweep keeps of each run.
 
+use wrack_history::call_graph::CallGraph;
 use wrack_history::catalogue::DesignInfo;
 use wrack_history::figure::{Amount, Figure};
-use wrack_history::gate::Measured;
-use wrack_history::served::{Demand, Pacing};
+use wrack_history::gate::{Measured, Unit};
+use wrack_history::served::{Demand, Pacing, availability, due};
 use wrack_history::{Fact, MetricId, Run};
 use wrack_scenario::slo::place::Measures;
 use wrack_scenario::{Bound, Objective, Scenario};
@@ -31,9 +32,17 @@ const USUAL: [(MetricId, u32); 14] = [
     (MetricId::RetryAmplification, P99),
 ];
 
+/// The share of an architecture's answers that lack an optional step or used a fallback.
+pub const DEGRADED_ANSWERS: &str = "degraded-answers";
+/// The nodes that an architecture starts with, and the most that its autoscalers add.
+pub const REPLICAS: &str = "replicas";
+/// What an architecture can pay for its SLOs.
+pub const PRICES: [&str; 2] = [DEGRADED_ANSWERS, REPLICAS];
+
 /// The names of the usual metrics, in the order in which they are shown.
 pub fn usual_names() -> Vec<String> {
-    usual().map(|objective| objective.short_name()).collect()
+    let measured = usual().map(|objective| objective.short_name());
+    measured.chain(PRICES.map(String::from)).collect()
 }
 
 /// The figures of the run's objectives, and of the usual metrics that it has data for. The run must still have all its facts.
@@ -62,7 +71,39 @@ pub fn of_run(scenario: &Scenario, design: &DesignInfo, run: &Run) -> Vec<Figure
         let measured = observed.measured(objective.metric == MetricId::Availability)?;
         Some(figure(&objective.short_name(), measured, is_bound(&observed)))
     });
-    judged.chain(others).collect()
+    judged.chain(others).chain(prices(scenario, run).into_iter().flatten()).collect()
+}
+
+fn prices(scenario: &Scenario, run: &Run) -> Option<[Figure; 2]> {
+    let architecture = scenario.architecture.as_deref()?;
+    let graph = run.call_graph.as_deref()?;
+    let (served, _) = availability(due(run));
+    let parts = architecture.parts.iter();
+    let initial =
+        parts.flat_map(|part| part.nodes.clone().filter(|node| !part.starts_as_spare(*node)));
+    let added = run.usage.services.iter().map(|service| {
+        let most = service.scaled.iter().map(|(_, replicas)| *replicas).max().unwrap_or(0);
+        u64::from(most.saturating_sub(service.replicas))
+    });
+    let price = |name, number, unit| {
+        figure(name, Measured { number, unit, higher_is_better: false, events: 1 }, false)
+    };
+    Some([
+        price(DEGRADED_ANSWERS, degraded(run, graph) * 1_000_000 / served.max(1), Unit::PerMillion),
+        price(REPLICAS, initial.count() as u64 + added.sum::<u64>(), Unit::Count),
+    ])
+}
+
+/// The number of degraded answers. A step that fails after the answer, such as one of a consumer, does not degrade it.
+pub fn degraded(run: &Run, graph: &CallGraph) -> u64 {
+    if graph.degraded_ns.is_empty() {
+        return 0;
+    }
+    let served = due(run).filter(|request| request.is_counted && request.is_served);
+    let degraded = served.filter_map(|request| request.operation).filter(|operation| {
+        graph.degraded_ns.get(&operation.id).is_some_and(|ns| *ns <= operation.complete.ns)
+    });
+    degraded.count() as u64
 }
 
 /// Whether a run can have a figure with this name without an SLO. In an architecture, it can name an endpoint or a part.

@@ -10,7 +10,9 @@ use crate::text;
 const ROWS_MAX: usize = 12;
 /// Rows of low priority only fill a diagram up to this length.
 const FILLED_ROWS: usize = 8;
-const LANES_MAX: usize = 6;
+const LANES_MAX: usize = 7;
+/// Only the steps of the cause may add lanes beyond this number.
+const USUAL_LANES_MAX: usize = 6;
 const LABEL_CHARS_MAX: usize = 140;
 
 /// How much a diagram needs a row.
@@ -100,11 +102,13 @@ impl Draft {
         let mut picked = Vec::new();
         for (index, Candidate { priority, stage, mut row }) in ranked {
             let new_lanes = row.shape.lanes().iter().filter(|lane| !lanes.contains(lane)).count();
-            let fits = if priority == Priority::Low {
-                picked.len() < FILLED_ROWS && new_lanes == 0
-            } else {
-                picked.len() < ROWS_MAX && lanes.len() + new_lanes <= LANES_MAX
+            let (rows_max, lanes_max) = match priority {
+                Priority::Essential | Priority::High => (ROWS_MAX, LANES_MAX),
+                Priority::Medium => (ROWS_MAX, USUAL_LANES_MAX),
+                Priority::Low => (FILLED_ROWS, 0),
             };
+            let fits =
+                picked.len() < rows_max && (new_lanes == 0 || lanes.len() + new_lanes <= lanes_max);
             if fits {
                 lanes.extend(row.shape.lanes());
                 row.label = text::clip(&row.label, LABEL_CHARS_MAX);

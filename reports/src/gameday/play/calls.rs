@@ -8,6 +8,8 @@ use crate::gameday::dashboard::{Chart, Intervals, Line};
 use crate::graph::scale::Quantity;
 use crate::text;
 
+const LINES_MAX: usize = 12;
+
 /// The calls of all nodes of this node's part, with one line for each part that it calls.
 pub(super) fn charts(graph: &CallGraph, node: NodeIndex, intervals: Intervals) -> Vec<Chart> {
     let is_own = |log: &&CallLog| graph.parts[log.from].nodes.contains(&node);
@@ -36,6 +38,18 @@ pub(super) fn charts(graph: &CallGraph, node: NodeIndex, intervals: Intervals) -
             in_flight(log, intervals)
         }),
     ]
+}
+
+/// The latency of the calls between all parts; `None` if there are none, or too many for one chart.
+pub(super) fn overview(graph: &CallGraph, intervals: Intervals) -> Option<Chart> {
+    let name = |part: usize| text::label(&graph.parts[part].name);
+    let line = |log: &CallLog| Line {
+        name: format!("{} → {}", name(log.from), name(log.to)),
+        values: latency(log, intervals),
+    };
+    (1..=LINES_MAX).contains(&graph.calls.len()).then(|| {
+        Chart::new("Call latency", "p99", Quantity::Ns, graph.calls.iter().map(line).collect())
+    })
 }
 
 fn latency(log: &CallLog, intervals: Intervals) -> Vec<Option<u64>> {

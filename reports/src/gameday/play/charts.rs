@@ -40,6 +40,9 @@ impl Charts {
     pub fn new(observation: &Observation) -> Self {
         let mut charts = Self::of_result(&observation.run);
         charts.dashboard.add(observation);
+        let graph = observation.run.call_graph.as_deref();
+        let of_calls = graph.and_then(|graph| calls::overview(graph, charts.dashboard.intervals));
+        charts.dashboard.charts.extend(of_calls);
         charts
     }
 

@@ -12,6 +12,7 @@ const COLUMN_PITCH: usize = BOX_WIDTH + 14;
 const ROW_PITCH: usize = BOX_HEIGHT + 42;
 /// Room around the boxes for their outlines.
 const MARGIN: usize = 4;
+const BEND: usize = 12;
 
 pub(super) struct Layout {
     pub width: usize,
@@ -57,14 +58,17 @@ impl Layout {
         self.corners[&node]
     }
 
-    /// A line between two rows, or an arc below a row.
+    /// A curve between two rows, or an arc below a row.
     pub fn path(&self, ends: [NodeIndex; 2]) -> String {
         let mut corners = ends.map(|node| self.corner(node));
         corners.order_by(|(x, y)| (*y, *x));
         let [(from_x, from_y), (to_x, to_y)] = corners.map(|(x, y)| (x + BOX_WIDTH / 2, y));
         let bottom = from_y + BOX_HEIGHT;
         if from_y != to_y {
-            return format!("M{from_x} {bottom}L{to_x} {to_y}");
+            // Mirrored links bend apart, because they would otherwise cross where people click.
+            let middle_y = bottom.midpoint(to_y);
+            let bend_y = if from_x < to_x { middle_y + BEND } else { middle_y - BEND };
+            return format!("M{from_x} {bottom}Q{} {bend_y} {to_x} {to_y}", from_x.midpoint(to_x));
         }
         let depth = (16 + (to_x - from_x) / 8).min(72);
         format!(

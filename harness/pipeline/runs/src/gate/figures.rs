@@ -7,6 +7,9 @@ use wrack_history::catalogue::{MetricInfo, ParameterKind};
 use wrack_history::figure::Figure;
 use wrack_history::gate::{Measured, Unit};
 
+pub(crate) use wrack_metrics::figures::DEGRADED_ANSWERS;
+use wrack_metrics::figures::PRICES;
+
 use crate::tally::{CallTraffic, Caveat, Durations, RunRecord, Traffic};
 
 /// The metrics of a sweep that [`METRICS`] already cover. They do not cover those of single endpoints.
@@ -18,8 +21,6 @@ const COVERED: [&str; 5] = [
     "service-time p99 of all",
 ];
 
-/// The share of an architecture's answers that are degraded.
-pub(crate) const DEGRADED_ANSWERS: &str = "degraded-answers";
 /// Each call of an architecture has these two metrics, as in `call-errors of api -> db`.
 pub(crate) const CALL_ERRORS: &str = "call-errors";
 pub(crate) const CALL_LATENCY: &str = "call-latency";
@@ -210,7 +211,7 @@ impl Figures {
                 self.lower_bounds.insert(name.to_string());
             }
             let has_slo = record.slos.iter().any(|slo| slo.name == name);
-            if !has_slo && !COVERED.contains(&name.as_str()) {
+            if !has_slo && !COVERED.contains(&name.as_str()) && !PRICES.contains(&name.as_str()) {
                 // A record has only the value, which counts as one measurement.
                 let measured =
                     Measured { number: amount.number, unit, higher_is_better, events: 1 };

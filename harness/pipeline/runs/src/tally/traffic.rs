@@ -93,19 +93,13 @@ impl Traffic {
             paged: (!run.alerts.is_empty()).then(|| run.alerts.iter().any(pages)),
             latencies: Durations::new(latencies),
             service_times: Durations::new(times),
-            degraded: run.call_graph.as_deref().map(|graph| degraded(run, graph)),
+            degraded: run
+                .call_graph
+                .as_deref()
+                .map(|graph| wrack_metrics::figures::degraded(run, graph)),
             calls: run.call_graph.as_deref().map(calls).unwrap_or_default(),
         }
     }
-}
-
-/// A step that fails after the answer, such as one of a consumer, does not degrade the answer.
-fn degraded(run: &Run, graph: &CallGraph) -> u64 {
-    let served = due(run).filter(|request| request.is_counted && request.is_served);
-    let degraded = served.filter_map(|request| request.operation).filter(|operation| {
-        graph.degraded_ns.get(&operation.id).is_some_and(|ns| *ns <= operation.complete.ns)
-    });
-    degraded.count() as u64
 }
 
 fn calls(graph: &CallGraph) -> BTreeMap<String, CallTraffic> {

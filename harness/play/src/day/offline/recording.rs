@@ -52,6 +52,11 @@ fn measure(
             figure.note += " A guarantee was violated, which this metric does not show.";
         }
     }
+    if run.actions.is_empty() && matches!(score.mitigation, Mitigation::At(_)) {
+        for (_, figure) in figures.iter_mut().filter(|(name, _)| *name == TIME_TO_MITIGATE) {
+            figure.note += " Nobody responded: the symptoms ended by themselves.";
+        }
+    }
     figures.extend([
         ("First symptom".into(), first_symptom(&score)),
         ("Recovery after the fault ended".into(), recovery(run)),

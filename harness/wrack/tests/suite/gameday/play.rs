@@ -101,7 +101,7 @@ fn the_figures_of_an_outage_follow_from_its_scenario() {
     is_near(figure(&page, "Error budget spent"), 100.0 * 4_000.0 / 129_600.0, 0.038);
     let day = json(&path);
     let spent = day["steps"][0]["slos"][0]["observed"].as_str().unwrap().split(' ').next().unwrap();
-    is_near(spent, 40.0 / 0.0001, 5_000.0);
+    is_near(&spent.replace(',', ""), 0.4 / 0.0001, 50.0);
     assert!(page.contains(spent));
     let dashboard = left(&path, "dashboard-1.html");
     let firing = between(&dashboard, "role=\"status\" data-texts=\"", "\"");

@@ -65,7 +65,7 @@ impl Witness {
 
     fn false_in_cause(&self, anomaly: &Anomaly, cause: &Cause) -> Vec<String> {
         let mut all = Vec::new();
-        let seen_ns = anomaly.at_ns.unwrap_or(u64::MAX);
+        let seen_ns = seen_ns(anomaly);
         for number in &cause.faults {
             if self.run.faults[*number as usize - 1].injected_ns.is_none_or(|ns| ns > seen_ns) {
                 all.push(format!("F{number} did not precede the anomaly"));
@@ -91,7 +91,7 @@ impl Witness {
             (event.kind, event.node, event.ns) == (TraceKind::Send, anchor.node, anchor.ns)
         });
         match anchor.kind {
-            AnchorKind::Mistake if anomaly.at_ns.is_some_and(|ns| ns < anchor.ns) => {
+            AnchorKind::Mistake if seen_ns(anomaly) < anchor.ns => {
                 Some("the blamed step follows the anomaly")
             }
             AnchorKind::Message { to, arrived_ns } => {
@@ -161,6 +161,12 @@ impl Witness {
             .filter(|event| event.kind == TraceKind::Deliver && event.detail == send.detail)
             .map(|event| event.ns)
     }
+}
+
+/// When the anomaly existed at the latest. One about the final state has the time of a write, which was lost or left alone later.
+fn seen_ns(anomaly: &Anomaly) -> u64 {
+    let is_about_final_state = ["LOST", "MISS", "ORPH"].contains(&anomaly.code.as_str());
+    anomaly.at_ns.filter(|_| !is_about_final_state).unwrap_or(u64::MAX)
 }
 
 #[test]

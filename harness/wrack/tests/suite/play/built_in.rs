@@ -6,7 +6,7 @@ use wrack_runner::Catalogue;
 use wrack_scenario::{Playlist, bring_in_files, read, read_playlist};
 
 use super::exercise::send;
-use super::{commands, part};
+use super::part;
 use crate::program::root;
 
 fn built_in(name: &str, designs: &Catalogue) -> Playlist {
@@ -77,10 +77,12 @@ fn every_built_in_step_has_evidence_and_its_runbook_beats_waiting_and_pressing_e
                 Role::Team,
                 json!({ "type": "diagnose", "component": "clients", "kind": "clock" }),
             );
-            for command in commands(part(&page, "controls")) {
-                if command["move"] == "offered" {
-                    send(&mut day, Role::Team, command);
-                }
+            for index in 0..step.exercise.actions.len() {
+                send(
+                    &mut day,
+                    Role::Team,
+                    json!({ "type": "act", "move": "offered", "index": index }),
+                );
             }
         }
         let postmortem = day.postmortem().unwrap();

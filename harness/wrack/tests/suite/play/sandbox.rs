@@ -146,8 +146,29 @@ fn a_cut_link_leaves_the_users_and_the_other_replicas_connected() {
     let saved = send(&mut sandbox, json!({ "type": "save" }));
     let folder = tempfile::tempdir().unwrap();
     let path = write(&folder, "saved.toml", saved["download"]["text"].as_str().unwrap());
-    let ran = run(&["run", &path, "--format", "json", "--out", &inside(&folder, "out")]).json();
-    let counts = &ran["runs"][0]["counts"];
-    let [ok, failed, unknown] = ["ok", "fail", "info"].map(|name| counts[name].as_u64().unwrap());
-    assert!(failed + unknown > 0 && ok > 2 * (failed + unknown), "{counts}");
+    let out = inside(&folder, "out");
+    run(&["run", &path, "--keep", "all", "--out", &out]);
+    let table = run(&["export", "csv", &format!("{out}/saved/reference/3")]).out;
+    let requests = table.lines().count() - 1;
+    let served = table.lines().filter(|row| row.contains(",ok,")).count();
+    assert!(served < requests && 3 * served > 2 * requests, "{served} of {requests}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_setting_of_a_service_is_rolled_out() {
+    let parts = "workload.rate = '40/s'\nservice.api = { replicas = 2, calls = ['pay'] }\n\
+        external.pay.time = '300ms'\nslo = [{ metric = 'availability', at_least = '90%' }]";
+    let mut sandbox = small(&Catalogue::builtin(), parts);
+    let mut set = |name: &str, value: &str| {
+        let key = format!("service.api.to.pay.{name}");
+        let response =
+            send(&mut sandbox, json!({ "type": "act", "move": "set", "key": key, "value": value }));
+        assert_eq!(response["problem"], Value::Null);
+        part(&response, "summary").contains("MISSED")
+    };
+    assert!(set("timeout", "100ms"));
+    let saved = send(&mut sandbox, json!({ "type": "save" }));
+    assert!(saved["download"]["text"].as_str().unwrap().contains("rolling-restart"));
+    is_repeated(&mut sandbox);
 }

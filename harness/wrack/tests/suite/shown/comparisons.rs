@@ -200,7 +200,7 @@ fn the_answer_names_exactly_the_passing_configurations_of_any_grid() {
 }
 
 #[test]
-fn a_study_names_its_columns_and_folds_the_full_grid() {
+fn a_study_names_its_columns() {
     let folder = tempfile::tempdir().unwrap();
     let words = ["sweep", "studies/designs", "--set", "alternative=outbox,raft", "--seeds", "0..1"];
     let expected = "Only raft meets every SLO, and only when the partition is limited to node-to-node traffic.";
@@ -208,7 +208,7 @@ fn a_study_names_its_columns_and_folds_the_full_grid() {
     assert!(ran.exits(0).out.starts_with(&format!("PASS {expected}\n")), "{}", ran.out);
     ran.prints("design  partition scope");
     let page = fs::read_to_string(folder.path().join("wrack-sweep/report.html")).unwrap();
-    let (unfolded, _) = page.split_once("<summary><h2 id=\"grid\"").unwrap();
+    let (unfolded, _) = page.split_once("<details class=\"fold").unwrap();
     assert!(unfolded.contains(expected) && !unfolded.contains("fault.0"));
 }
 
