@@ -101,13 +101,8 @@ impl Move {
         let target_and = |node, name: &str, value| {
             Table::from_iter(target(node).into_iter().chain(key(name, value)))
         };
-        let side = |end: &String| {
-            let member = if end == CLIENTS {
-                key("some", CLIENTS.into()).into()
-            } else {
-                Value::from(end.as_str())
-            };
-            Value::Array(vec![member])
+        let member = |end: &str| {
+            if end == CLIENTS { key("some", CLIENTS.into()).into() } else { Value::from(end) }
         };
         Some(match self {
             Self::Crash { node } => (Kind::Fault(FaultKind::Crash), target(node)),
@@ -119,12 +114,14 @@ impl Move {
                 (Kind::Fault(FaultKind::ClockStep), target_and(node, "offset", "+5s".into()))
             }
             Self::CutLink { ends } => {
-                let mut keys = key("groups", Value::Array(ends.iter().map(side).collect()));
-                // Otherwise the clients would join one side, and lose the other.
-                if ends.iter().all(|end| end != CLIENTS) {
-                    keys.insert("messages".into(), "peers".into());
-                }
-                (Kind::Fault(FaultKind::Partition), keys)
+                // Clients that are on both sides reach both.
+                let is_between_nodes = ends.iter().all(|end| end != CLIENTS);
+                let group = |end: &String| {
+                    let clients = is_between_nodes.then(|| member(CLIENTS));
+                    Value::Array([member(end)].into_iter().chain(clients).collect())
+                };
+                let groups = Value::Array(ends.iter().map(group).collect());
+                (Kind::Fault(FaultKind::Partition), key("groups", groups))
             }
             Self::Surge { multiplier } => {
                 (Kind::Fault(FaultKind::LoadSurge), key("multiplier", (*multiplier).into()))

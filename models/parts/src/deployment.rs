@@ -11,11 +11,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use wrack_architecture::{Architecture, GuessPlace, Part, PartId, PartKind};
-use wrack_history::SmolStr;
 use wrack_history::call_graph::{
     CallGraph, CallLog, CallSample, PartSummary, PartType, Restraint, RestraintReason, TaskSpan,
 };
 use wrack_history::capacity::{NodeUsage, ServiceUsage};
+use wrack_history::{NodeIndex, SmolStr};
 use wrack_sim::NodeId;
 use wrack_sim::chance::Periodic;
 use wrack_sim::engine::Meter;
@@ -55,6 +55,7 @@ pub struct Deployment {
     degraded_ns: RefCell<BTreeMap<u64, u64>>,
     retried_conflicts: RefCell<BTreeSet<u64>>,
     restraints: RefCell<Vec<Restraint>>,
+    deadlocks: RefCell<Vec<(u64, NodeIndex)>>,
     /// Until when each external dependency recognises each idempotency key.
     pub(crate) idempotency_keys: RefCell<BTreeMap<(PartId, u64), u64>>,
     /// For a queue and the position of a consumer, the offset of the event that this consumer can never process.
@@ -127,6 +128,7 @@ impl Deployment {
             degraded_ns: RefCell::default(),
             retried_conflicts: RefCell::default(),
             restraints: RefCell::default(),
+            deadlocks: RefCell::default(),
             idempotency_keys: RefCell::default(),
             poison: RefCell::default(),
             external_effects: RefCell::default(),
@@ -181,6 +183,7 @@ impl Deployment {
             degraded_ns: self.degraded_ns.take(),
             retried_conflicts: self.retried_conflicts.take(),
             restraints: self.restraints.take(),
+            deadlocks: self.deadlocks.take(),
             services: self.finish_services(),
         };
         (graph, usage.collect())
@@ -278,6 +281,11 @@ impl Deployment {
         let restraint =
             Restraint { ns: self.true_ns.get(), caller: caller.0, callee: callee.0, reason };
         self.restraints.borrow_mut().push(restraint);
+    }
+
+    /// Records that a store has aborted a transaction to end a deadlock.
+    pub(crate) fn record_deadlock(&self, store: NodeId) {
+        self.deadlocks.borrow_mut().push((self.true_ns.get(), store.0));
     }
 
     /// Records a call that has just ended.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use wrack_history::Run;
+use wrack_history::call_graph::PartType;
 use wrack_history::capacity::{Kill, KillReason, NodeUsage, Overload, ServiceUsage};
 use wrack_history::service_map::ServiceMap;
 
@@ -76,6 +77,27 @@ pub(crate) fn why_killed(reason: KillReason) -> &'static str {
         KillReason::Memory => "it ran out of memory, with more than `max_requests`",
         KillReason::Grace => "it still had work at the end of its grace period",
     }
+}
+
+/// A sentence after a space, if the other replicas of a node's service were up for as long, but not half as busy.
+pub(crate) fn imbalance(run: &Run, node: wrack_history::NodeIndex) -> Option<String> {
+    let map = run.service_map.as_ref()?;
+    let part = &map.parts[map.part_of(node)?].summary;
+    let own = &run.usage.nodes.iter().find(|usage| usage.node == node)?.total;
+    let others =
+        run.usage.nodes.iter().filter(|it| it.node != node && part.nodes.contains(&it.node));
+    let busiest = others.clone().map(|other| other.total.utilisation_per_million()).max()?;
+    let is_uneven = part.kind == PartType::Service
+        && run.faults.is_empty()
+        && others.map(|other| other.total.length_ns).all(|ns| ns == own.length_ns)
+        && 2 * busiest < own.utilisation_per_million();
+    is_uneven.then(|| {
+        format!(
+            " The load was uneven: no other replica of {} was more than {} busy.",
+            text::label(&part.name),
+            text::percent(busiest.into())
+        )
+    })
 }
 
 /// How an autoscaler has contributed to the overload of a node: a sentence after a space, or nothing.

@@ -59,6 +59,9 @@ fn monitoring(context: &RunContext<'_>) -> &'static str {
     }
     match (signals::seen(context).is_empty(), context.blast.slow_ns) {
         (false, _) => "The timeline shows the signals that monitoring would have picked up.",
+        (true, _) if context.run.slos.iter().any(|slo| slo.met == Some(false)) => {
+            "No error or latency spike stands out from the rest of the run, but it missed an SLO."
+        }
         (true, Some(_)) => "Error and latency dashboards would have looked normal.",
         (true, None) => {
             "An error dashboard would have looked normal. There were too few requests to assess latency."

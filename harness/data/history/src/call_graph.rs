@@ -26,6 +26,8 @@ pub struct CallGraph {
     pub retried_conflicts: BTreeSet<u64>,
     /// What callers held back, in order of time.
     pub restraints: Vec<Restraint>,
+    /// When a store aborted a transaction to end a deadlock, and its node.
+    pub deadlocks: Vec<(u64, NodeIndex)>,
     /// What the platform has seen of the services.
     pub services: Vec<crate::capacity::ServiceUsage>,
 }

@@ -80,6 +80,10 @@ pub enum Mechanism {
     Path(PathSummary),
     /// The workers that those requests queued for were mostly busy with this call.
     WorkersHeld(Wait),
+    /// The workers of this node were mostly busy with calls from a part that the bad requests do not pass through.
+    WorkersTaken { node: NodeIndex, caller: SmolStr },
+    /// This store aborted so many transactions to end deadlocks.
+    Deadlocks { node: NodeIndex, count: u64 },
     /// A transaction made this call to another part while requests waited for its connection or its rows.
     TransactionHeld(Wait),
     /// The typical bad request waited for the slowest of several calls in parallel, while most of them were fast.

@@ -42,7 +42,7 @@ impl Stage {
                 path.into_iter().fold(&mut file, subtable).insert(call.name.into(), value.clone());
             }
         }
-        file.to_string()
+        if file.is_empty() { String::new() } else { format!("\n{file}") }
     }
 }
 

@@ -80,7 +80,9 @@ pub(super) fn with_start_up(slo: Slo, run: &Run) -> Slo {
     }
     match uncounted_failures(run) {
         0 => slo,
-        count => remark(slo, &format!("{count} more failed before the system first served")),
+        count => {
+            remark(slo, &format!("{count} more failed that began before the system first served"))
+        }
     }
 }
 

@@ -82,7 +82,7 @@ pub enum Keep {
     All,
     /// Every unexpected run
     Failures,
-    /// Only the summary
+    /// Only the summary; a stored result of the same seed is removed if it is outdated
     None,
 }
 

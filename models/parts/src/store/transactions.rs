@@ -271,6 +271,7 @@ impl Sessions<'_> {
         if process.within(DEADLOCK_NS, locks.take(id, &request.key)).await.is_none() {
             if locks.is_deadlocked(id) {
                 process.log(|| "ERROR aborted a transaction to end a deadlock".into());
+                process.deployment.record_deadlock(process.id());
                 return Err(self.conflict(id));
             }
             process.log(|| format!("WARN a statement is waiting for the lock on {}", request.key));

@@ -55,6 +55,14 @@ fn sentence(run: &Run, slo: &Slo, mechanism: &Mechanism, is_first: bool) -> Opti
         Mechanism::WorkersHeld(call) => {
             format!("The workers of {} were tied up in calls to {}.", name(&call.node), path::part(run, call.peer))
         }
+        Mechanism::WorkersTaken { node, caller } => {
+            format!("The workers of {} were mostly busy with calls from {}.", name(node), text::label(caller))
+        }
+        Mechanism::Deadlocks { node, count } => format!(
+            "Transactions waited for each other's locks, and {} aborted {} to end deadlocks.",
+            name(node),
+            text::counted(*count, "transactions")
+        ),
         Mechanism::Killed { first, count } => format!("The platform {}.", crate::capacity::kills(run, first, *count)),
         Mechanism::TransactionHeld(call) => format!(
             "A transaction of {} kept its connection and its locks while it waited for {}.",
@@ -217,6 +225,7 @@ fn sentence(run: &Run, slo: &Slo, mechanism: &Mechanism, is_first: bool) -> Opti
             let usage = run.usage.busiest().into_iter().find(|usage| usage.node == *node);
             let all_shed = usage.map_or(overload.total.shed, |usage| usage.total.shed);
             overloaded(&name(node), overload, all_shed, *others) + &crate::capacity::scaling_behind(run, *node, overload)
+                + &crate::capacity::imbalance(run, *node).unwrap_or_default()
         }
         Mechanism::Retries { requests, attempts, receiver } => {
             let factor = *attempts as f64 / *requests as f64;

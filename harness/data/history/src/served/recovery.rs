@@ -48,6 +48,9 @@ const CALM_BEFORE_SURGE_NS: u64 = 10 * SECOND;
 const SLOW_MARGIN: f64 = 0.25;
 /// The service has not recovered while the share of degraded requests stays this much higher than before.
 const DEGRADED_MARGIN: f64 = 0.1;
+/// A service that had no bad request before the fault has relapsed if it has this many afterwards, and this share.
+const OBVIOUS_MIN: usize = 8;
+const OBVIOUS_SHARE: f64 = 0.25;
 
 /// The recovery from one fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -411,6 +414,12 @@ impl<'a> Comparison<'a> {
         // A full queue can refuse most arrivals for about as long as its requests wait.
         let queue_ns = median_latency_ns(self.all_before).filter(|_| baseline.bad > 0).unwrap_or(0);
         let burst_ns = queue_ns.saturating_mul(BURST_LATENCIES).min(SECOND);
+        // A short run has too few requests for the statistics, but this many cannot be background errors.
+        let stalled = Tally::of(rest, Grade::Stalled);
+        let is_obvious = baseline.bad == 0
+            && self.others.is_none()
+            && stalled.bad >= OBVIOUS_MIN
+            && stalled.bad_share() > OBVIOUS_SHARE;
         let mut relapses = Vec::new();
         for (margin, least_ns) in RELAPSES {
             let least_ns = least_ns.max(burst_ns);
@@ -431,7 +440,7 @@ impl<'a> Comparison<'a> {
                 if is_long
                     && is_steady
                     && is_large
-                    && tally.is_worse_in_bursts(baseline, burstiness)
+                    && (is_obvious || tally.is_worse_in_bursts(baseline, burstiness))
                     && self.others.is_none_or(|others| tally.is_worse_than(others))
                     && !self.is_only_saturated(inside)
                 {

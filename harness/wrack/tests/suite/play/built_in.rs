@@ -6,7 +6,7 @@ use wrack_runner::Catalogue;
 use wrack_scenario::{Playlist, bring_in_files, read, read_playlist};
 
 use super::exercise::send;
-use super::part;
+use super::{commands, part};
 use crate::program::root;
 
 fn built_in(name: &str, designs: &Catalogue) -> Playlist {
@@ -37,6 +37,13 @@ const EVIDENCE: [(&str, &[&str]); 7] = [
     ("stale-and-lost", &["did not arrive", "sent the event of order", "the store is at version"]),
     ("state-recovery", &["has reset the log", "which makes", "machines have no label"]),
 ];
+
+/// The team's own way to do what the runbook does, in the day whose buttons would give the answers away.
+fn response_without_button(day: &str, step: usize) -> Option<Value> {
+    let repair = |node| json!({ "type": "act", "move": "repair", "part": "service", "node": node });
+    let promote = json!({ "type": "act", "move": "promote", "node": "db-2" });
+    (day == "shop-day").then(|| [repair("payments"), promote, repair("search")][step].clone())
+}
 
 /// The runbook takes time for its diagnosis, while the team that presses everything starts at once. One test does all
 /// this, because the check and the post-mortem need the same runs.
@@ -77,12 +84,10 @@ fn every_built_in_step_has_evidence_and_its_runbook_beats_waiting_and_pressing_e
                 Role::Team,
                 json!({ "type": "diagnose", "component": "clients", "kind": "clock" }),
             );
-            for index in 0..step.exercise.actions.len() {
-                send(
-                    &mut day,
-                    Role::Team,
-                    json!({ "type": "act", "move": "offered", "index": index }),
-                );
+            let buttons = commands(part(&page, "controls")).into_iter();
+            let offered = buttons.filter(|command| command["move"] == "offered");
+            for command in response_without_button(name, index).into_iter().chain(offered) {
+                send(&mut day, Role::Team, command);
             }
         }
         let postmortem = day.postmortem().unwrap();

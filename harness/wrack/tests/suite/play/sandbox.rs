@@ -7,7 +7,7 @@ use wrack_scenario::Scenario;
 
 use super::{commands, has_all_cases, part, request};
 use crate::manual::scenarios;
-use crate::program::{inside, run, write};
+use crate::program::{inside, run, run_in, write};
 
 const NOT_AVAILABLE: &str = "not available";
 
@@ -145,10 +145,9 @@ fn a_cut_link_leaves_the_users_and_the_other_replicas_connected() {
     send(&mut sandbox, json!({ "type": "toggle-link", "ends": ["api-1", "lb"] }));
     let saved = send(&mut sandbox, json!({ "type": "save" }));
     let folder = tempfile::tempdir().unwrap();
-    let path = write(&folder, "saved.toml", saved["download"]["text"].as_str().unwrap());
-    let out = inside(&folder, "out");
-    run(&["run", &path, "--keep", "all", "--out", &out]);
-    let table = run(&["export", "csv", &format!("{out}/saved/reference/3")]).out;
+    write(&folder, "saved.toml", saved["download"]["text"].as_str().unwrap());
+    run_in(&folder, &["run", "saved.toml", "--keep", "all", "--out", "out"]);
+    let table = run_in(&folder, &["export", "csv", "out/saved/reference/3"]).out;
     let requests = table.lines().count() - 1;
     let served = table.lines().filter(|row| row.contains(",ok,")).count();
     assert!(served < requests && 3 * served > 2 * requests, "{served} of {requests}");
@@ -160,14 +159,9 @@ fn a_setting_of_a_service_is_rolled_out() {
     let parts = "workload.rate = '40/s'\nservice.api = { replicas = 2, calls = ['pay'] }\n\
         external.pay.time = '300ms'\nslo = [{ metric = 'availability', at_least = '90%' }]";
     let mut sandbox = small(&Catalogue::builtin(), parts);
-    let mut set = |name: &str, value: &str| {
-        let key = format!("service.api.to.pay.{name}");
-        let response =
-            send(&mut sandbox, json!({ "type": "act", "move": "set", "key": key, "value": value }));
-        assert_eq!(response["problem"], Value::Null);
-        part(&response, "summary").contains("MISSED")
-    };
-    assert!(set("timeout", "100ms"));
+    let key = "service.api.to.pay.timeout";
+    let command = json!({ "type": "act", "move": "set", "key": key, "value": "100ms" });
+    assert!(part(&send(&mut sandbox, command), "summary").contains("SLO availability: missed"));
     let saved = send(&mut sandbox, json!({ "type": "save" }));
     assert!(saved["download"]["text"].as_str().unwrap().contains("rolling-restart"));
     is_repeated(&mut sandbox);

@@ -208,7 +208,7 @@ fn a_study_names_its_columns() {
     assert!(ran.exits(0).out.starts_with(&format!("PASS {expected}\n")), "{}", ran.out);
     ran.prints("design  partition scope");
     let page = fs::read_to_string(folder.path().join("wrack-sweep/report.html")).unwrap();
-    let (unfolded, _) = page.split_once("<details class=\"fold").unwrap();
+    let (unfolded, _) = page.split_once("<details class=\"panel fold").unwrap();
     assert!(unfolded.contains(expected) && !unfolded.contains("fault.0"));
 }
 

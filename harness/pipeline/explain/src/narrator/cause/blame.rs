@@ -94,6 +94,9 @@ pub(super) fn remarks(
                 active[..active.len().min(cause::NAMED_MAX)].to_vec(),
             );
         }
+        Blame::Remote if run.faults.len() == 1 => {
+            format!("It disappears without {}, but Wrack could not trace these steps back to that", self::list(context, &[0]))
+        }
         Blame::Remote => {
             "It disappears without faults, but Wrack could not trace these steps back to one of them".into()
         }

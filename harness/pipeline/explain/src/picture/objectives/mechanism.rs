@@ -198,6 +198,7 @@ impl Miss<'_> {
                 let period = Period { from_ns: paths.typical.from_ns, to_ns: paths.typical.to_ns };
                 let held =
                     load::workers_held(paths.tracer.run, paths.tracer.tasks, wait.node, period);
+                let held = held.or_else(|| load::workers_taken(paths, wait.node));
                 let out = self.out_of_rotation(wait.node);
                 Vec::from_iter(self.overload(wait.node).into_iter().chain(out).chain(held))
             }
@@ -208,7 +209,10 @@ impl Miss<'_> {
             WaitKind::Timer | WaitKind::Held if paths.typical.subject == Subject::Change => {
                 Vec::from_iter(self.replica_lag(wait.node, paths.typical.length_ns()))
             }
-            WaitKind::RowLock => Vec::from_iter(self.transaction_held(paths, wait.node)),
+            WaitKind::RowLock => Vec::from_iter(
+                self.deadlocks(paths, wait.node)
+                    .or_else(|| self.transaction_held(paths, wait.node)),
+            ),
             WaitKind::Failed(CallError::BreakerOpen | CallError::NoReplica) => {
                 let mut found = earlier_calls(paths, wait, true);
                 if found.is_empty() {
@@ -317,6 +321,16 @@ impl Miss<'_> {
             leader,
             length_ns: span.length_ns(),
         })
+    }
+
+    /// The deadlocks at a store, if it ended one during the typical bad request.
+    fn deadlocks(&self, paths: &Paths<'_>, node: NodeIndex) -> Option<Mechanism> {
+        let all = self.run.call_graph.as_ref()?.deadlocks.iter().filter(|(_, at)| *at == node);
+        let request = paths.typical.from_ns..=paths.typical.to_ns;
+        let count = all.clone().count() as u64;
+        all.map(|(ns, _)| ns)
+            .any(|ns| request.contains(ns))
+            .then_some(Mechanism::Deadlocks { node, count })
     }
 
     /// A call to another part that kept a transaction on this store open for most of the typical bad request.

@@ -414,7 +414,8 @@ fn summarise(run: &Run, waterfall: &Waterfall, good: &[Waterfall]) -> PathSummar
         .or_else(|| failures().next_back());
     // A long wait explains a timeout. Without one, the timeout itself is too short.
     let is_long = |spent: &TimeSpent| {
-        3 * spent.ns >= length_ns && spent.usual_ns.is_none_or(|ns| spent.ns > ns)
+        3 * spent.ns >= length_ns
+            && spent.usual_ns.is_none_or(|ns| spent.ns / u64::from(spent.count.max(1)) > 2 * ns)
     };
     let has_long_wait = run.call_graph.is_none() || waits.first().is_some_and(is_long);
     let refusal = failure.filter(|failure| {

@@ -12,6 +12,7 @@ use wrack_history::{Fact, NodeIndex, Run, TraceKind};
 
 use super::{Miss, is_overload};
 use crate::picture::objectives::harm::Period;
+use crate::picture::objectives::path::Paths;
 use crate::rerun::Traced;
 
 /// A smaller backlog can be a random burst.
@@ -168,6 +169,26 @@ pub(super) fn workers_held(
     let all_ns: u64 = totals.values().map(|(_, ns)| ns).sum();
     let (wait, _) = totals.into_values().find(|(wait, ns)| wait.peer != node && 2 * ns > all_ns)?;
     Some(Mechanism::WorkersHeld(wait.clone()))
+}
+
+/// Another part whose calls took most of a node's work while the typical bad request was under way.
+pub(super) fn workers_taken(paths: &Paths<'_>, node: NodeIndex) -> Option<Mechanism> {
+    let parts = &paths.tracer.run.call_graph.as_ref()?.parts;
+    let period = Period { from_ns: paths.typical.from_ns, to_ns: paths.typical.to_ns };
+    let mut totals = BTreeMap::<_, u64>::new();
+    for task in paths
+        .tracer
+        .tasks
+        .iter()
+        .filter(|task| task.wait.node == node && task.wait.kind == WaitKind::Work)
+    {
+        let caller = parts.iter().position(|part| part.nodes.contains(&task.served.0));
+        *totals.entry(caller).or_default() += period.clip(task.from_ns, task.to_ns).length_ns();
+    }
+    let all_ns: u64 = totals.values().sum();
+    let caller = &parts[totals.into_iter().find(|(_, ns)| 2 * ns > all_ns)?.0?];
+    let is_on_path = paths.typical.spans.iter().any(|span| caller.nodes.contains(&span.wait.node));
+    (!is_on_path).then(|| Mechanism::WorkersTaken { node, caller: caller.name.clone() })
 }
 
 /// The retries of the callers on the way to the part `end`, outermost first, if together they added at least half to its load.
