@@ -73,7 +73,7 @@ impl Blast {
         let is_open = Demand::pacing_of(run) == Some(Pacing::Open) && Backlog::of(run).is_none();
         let mut key_numbers = FxHashMap::<&SmolStr, usize>::default();
         let mut client_numbers = FxHashMap::<u32, usize>::default();
-        for one in due(run) {
+        for one in due(run).filter(|one| one.is_counted) {
             let until_ns = if is_open { one.at_ns } else { one.until_ns };
             let kind = Kind::of(&one, slow_ns);
             let place = |ns: u64| (ns / bins.width_ns) as usize;
