@@ -329,6 +329,7 @@ def zooms(browser):
     browser.click("#over-time")
     browser.drag(".fold [aria-label='Latency over time']", 0.15, 0.25)
     check(shown_time(browser)[1] < 0.3 * whole, "the timeline does not follow a chart")
+    browser.click("#blast-radius")
     widths = browser.each(".fold .plane", "e.clientWidth / e.parentNode.clientWidth")
     check(len(widths) == 2 and min(widths) > 5, f"the charts do not zoom together: {widths}")
     check(browser.each("html", "e.scrollWidth <= innerWidth") == [True], "a zoomed chart widens the page")
@@ -413,7 +414,9 @@ def shows_a_miss(browser, page, axe, artifacts):
             check(browser.count(".cluster-map .cut") == 4, f"{where}: the cluster view shows no partition")
             [bottom] = browser.each(".missed .graph", "e.getBoundingClientRect().bottom")
             check(bottom <= size[1], f"{where}: the chart of the miss ends at {bottom}")
-            check(browser.count(".objective .plane .by-limit") == browser.count(".objective") > 2, f"{where}: a limit is not drawn")
+            # The chart of the miss is on the first screen, and its card does not repeat it.
+            limits = browser.count(":is(.missed, .objective) .plane .by-limit")
+            check(limits == browser.count(".objective") > 2, f"{where}: a limit is not drawn")
         labels = [box for box in browser.each(".graph text", "e.getBoundingClientRect().toJSON()") if box["width"]]
         check(all(0 < box["left"] and box["right"] < size[0] and box["height"] >= 10 for box in labels),
               f"{words}: a label of a chart cannot be read")
@@ -422,6 +425,8 @@ def shows_a_miss(browser, page, axe, artifacts):
         check("MISSED" in browser.text(".gist") and not browser.count(".first-screen"), f"{words}: no executive summary")
         audit(browser, axe, f"missed, {words}, executive")
     browser.open(page)
+    browser.click("#timeline")
+    browser.await_timelines()
     rows = set(browser.each(".lanes .operation rect", "e.y.baseVal.value"))
     check(len(rows) > browser.text(".lanes .lane-name").count("client") + 1, "concurrent operations share a row")
     prints(browser, artifacts / "missed-executive.pdf")

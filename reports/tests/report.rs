@@ -447,10 +447,10 @@ fn panels_are_in_order_and_each_chart_has_a_name_and_values() {
     for name in ["Blast radius", "Latency", "Throughput", "Node roles"] {
         assert!(page.contains(&format!("role=\"img\" aria-label=\"{name} over time\"")), "{name}");
     }
-    for id in ["blast", "latency", "throughput", "by-function", "nodes-over-time"] {
+    for id in ["blast", "latency", "by-function", "nodes-over-time"] {
         assert!(page.contains(&format!("<details class=\"numbers-of\" id=\"{id}-numbers\">")));
     }
-    assert_eq!(page.matches("class=\"graph over-time\"").count(), 7);
+    assert_eq!(page.matches("class=\"graph over-time\"").count(), 6);
 }
 
 #[test]
@@ -624,7 +624,7 @@ fn an_outage_is_visible_although_every_operation_ends_ok() {
 fn a_history_without_times_has_no_charts_over_time() {
     let measured = [
         "id=\"latency-numbers\"",
-        "Requests per second",
+        "Throughput over time",
         "id=\"by-function-numbers\"",
         "visible at ",
     ];

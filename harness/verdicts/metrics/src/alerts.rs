@@ -501,7 +501,7 @@ mod tests {
         let slo = Traffic::from_run(&run(26, |ns| ns < 13 * SECOND), &strict).budget();
         assert_eq!(
             slo.observed,
-            "5000000% (1300 of 2600 unsuccessful; 50.2% of the budget of 30 days)"
+            "50,000× (1300 of 2600 unsuccessful; 50.2% of the budget of 30 days)"
         );
     }
 
