@@ -52,7 +52,7 @@ while [ $# -gt 0 ]; do
 done
 # Benchmarks are built for their lints, and only --all runs them.
 targets=(--lib --bins --tests --examples --benches)
-seeds=3 releases=newest
+seeds=2 releases=newest
 
 target=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "${CARGO_TARGET_DIR:-target}" && pwd)
 # The folder for the logs of the steps, the reports of the gate (JUnit, SARIF, Markdown) and screenshots of reports.

@@ -10,7 +10,8 @@ set -euo pipefail
 # Level z compiles fastest, but calls the generic functions of unoptimised crates where they have them.
 case ${CARGO_PKG_NAME:-} in
     wrack-designs | wrack-engines | wrack-guarantees | wrack-nemesis | wrack-parts | wrack-redaction | wrack-symbols | wrack-tracee) level=2 ;;
-    wrack-checkers | wrack-metrics | wrack-runner | wrack-virtual-time) level=z ;;
+    wrack-runner | wrack-virtual-time) level=2 ;;
+    wrack-checkers | wrack-metrics) level=z ;;
     *) level=0 ;;
 esac
 

@@ -186,7 +186,7 @@ fn check_all(
 
 #[test]
 #[ignore = "slow"]
-fn each_anomaly_of_a_scenario_has_a_conflict_that_agrees_with_its_run() {
+fn tier_all_each_anomaly_of_a_scenario_has_a_conflict_that_agrees_with_its_run() {
     let catalogue = Catalogue::builtin();
     let scenarios = Vec::from_iter(read_scenarios(&catalogue.names()).into_iter().flatten());
     let codes = check_all(&catalogue, &scenarios, cases(0..1));

@@ -61,7 +61,10 @@ pub(crate) fn program(folder: &Path, is_ordinary: bool) -> Command {
         // An ordinary user may not be able to read the folder of the program.
         let copy = folder.join("program");
         if !copy.exists() {
-            fs::copy(command.get_program(), &copy).unwrap();
+            // A link saves copying over 100 MB for each test, but works only within a file system.
+            if fs::hard_link(command.get_program(), &copy).is_err() {
+                fs::copy(command.get_program(), &copy).unwrap();
+            }
             chown(folder, Some(ORDINARY), Some(ORDINARY)).unwrap();
         }
         command = Command::new(copy);

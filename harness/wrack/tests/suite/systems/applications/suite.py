@@ -4,11 +4,14 @@ With the variable LOCK, the server does not recover from a crash.
 With LEFTOVER, the tests do not recover from a failure.
 """
 
+import _socket
 import os
-import socket
 import sys
 
 if sys.argv[1] == "serve":
+    # The tests start thousands of times, and this import would take half of their time.
+    import socket
+
     is_locked = "LOCK" in os.environ and os.path.exists("lock")
     open("lock", "w").close()
     server = socket.create_server(("", 8000))
@@ -19,7 +22,11 @@ if sys.argv[1] == "serve":
             connection.sendall(b"locked" if is_locked else b"visit %d" % visits)
 
 try:
-    answer = socket.create_connection((os.environ["SERVER"], 8000), 1).recv(99).decode()
+    link = _socket.socket()
+    link.settimeout(1)
+    link.connect((os.environ["SERVER"], 8000))
+    answer = link.recv(99).decode()
+    link.close()
 except OSError as error:
     answer = str(error)
 has_passed = answer.startswith(os.environ.get("EXPECTED", "visit"))

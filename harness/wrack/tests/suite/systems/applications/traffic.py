@@ -8,22 +8,31 @@ those that use up the broken connections of a pool. With CACHES, requests fail a
 none has arrived for that many seconds. With STARTS, they fail for that many seconds.
 """
 
-import contextlib
-import itertools
+import _socket
 import os
-import random
-import select
-import socket
 import sys
 import time
 
 role = sys.argv[1]
 
+# The tests start thousands of times, and these imports would take most of their time.
+if role in ("serve", "work", "pool", "follow"):
+    import contextlib
+    import itertools
+    import random
+    import select
+    import socket
+
 
 def ask(request):
-    with socket.create_connection((os.environ.get("STORE", "localhost"), 8000), 1) as link:
+    link = _socket.socket()
+    try:
+        link.settimeout(1)
+        link.connect((os.environ.get("STORE", "localhost"), 8000))
         link.sendall(request.encode())
         return int(link.recv(99).split()[1])
+    finally:
+        link.close()
 
 
 def report_one(has_passed):

@@ -105,7 +105,7 @@ fn kept_with_power_failures(settings: &str) -> (TempDir, String) {
 
 #[test]
 #[ignore = "slow"]
-fn a_regression_fails_after_an_edit_and_passes_after_a_fix_of_the_configuration() {
+fn tier_all_a_regression_fails_after_an_edit_and_passes_after_a_fix_of_the_configuration() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

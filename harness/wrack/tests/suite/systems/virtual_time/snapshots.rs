@@ -129,7 +129,7 @@ fn runs_with_other_faults_continue_from_their_shared_beginning() {
 
 #[test]
 #[ignore = "slow"]
-fn runs_continue_from_the_start_if_their_shared_beginning_cannot_be_saved() {
+fn tier_all_runs_continue_from_the_start_if_their_shared_beginning_cannot_be_saved() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -147,7 +147,7 @@ fn runs_continue_from_the_start_if_their_shared_beginning_cannot_be_saved() {
 
 #[test]
 #[ignore = "slow"]
-fn runs_with_other_operations_continue_from_their_shared_beginning() {
+fn tier_all_runs_with_other_operations_continue_from_their_shared_beginning() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
