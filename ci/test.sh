@@ -264,8 +264,8 @@ run_step() {
     local name=$1 tier=$2 description=$4
     should_run "$name" "$tier" || return 0
     case $mode/$name in
-        # These only compute, so they can fill the time in which tests wait for real programs.
-        tier/gate | tier/references) background_step "[$name] $description" "${@:5}" ;;
+        # The gate only computes, so it can fill the time in which tests wait for real programs.
+        tier/gate) background_step "[$name] $description" "${@:5}" ;;
         *) step "[$name] $description" "${@:5}" ;;
     esac
     case $name in

@@ -22,12 +22,13 @@ step() {
     printf '%s\t%s\t%s\n' "$code" "$(tr , . <"$file.time")" "$name" >"$file.step"
 }
 
-# background_step NAME COMMAND...: runs a step at the lowest priority, beside the steps that follow. It gets the processor
+# background_step NAME COMMAND...: runs a step at a low priority, beside the steps that follow. It gets the processor
 # time that those leave unused, for example while a test waits for a server. `finish` waits for it, and prints its output.
+# At the lowest priority, a callback of a design can be starved for so long that Wrack takes it for an endless loop.
 background_step() {
     local pipe
     # Unlike a job started with &, this one ends on Ctrl-C.
-    exec {pipe}< <(renice -n 19 -p "$BASHPID" >/dev/null || true; output=$(step "$@"); printf '%s\n' "$output")
+    exec {pipe}< <(renice -n 8 -p "$BASHPID" >/dev/null || true; output=$(step "$@"); printf '%s\n' "$output")
     background_pipes+=("$pipe")
     steps=$((steps + 1))
 }

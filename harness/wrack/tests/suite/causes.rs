@@ -106,7 +106,7 @@ fn tier_all_each_broken_variant_has_a_cause_on_the_page() {
 
 #[test]
 #[ignore = "slow"]
-fn the_faults_that_a_cause_names_survive_shrinking() {
+fn tier_all_the_faults_that_a_cause_names_survive_shrinking() {
     let catalogue = Catalogue::builtin();
     let names = catalogue.names();
     let all = scenarios(&names);

@@ -106,7 +106,7 @@ fn the_commands_of_the_first_tutorials_print_what_they_show() {
 
 #[test]
 #[ignore = "slow"]
-fn the_commands_for_comparisons_histories_and_game_days_print_what_their_pages_show() {
+fn tier_all_the_commands_for_comparisons_histories_and_game_days_print_what_their_pages_show() {
     follow(&page("docs/guides/comparisons.md"), 3);
     follow(&page("docs/start/history.md"), 3);
     follow(&page("docs/guides/game-days.md"), 3);

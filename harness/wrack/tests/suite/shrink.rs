@@ -88,7 +88,7 @@ fn the_story_of_a_stale_cache_needs_no_fault() {
 
 #[test]
 #[ignore = "slow"]
-fn the_story_of_half_a_transfer_is_a_transfer() {
+fn tier_all_the_story_of_half_a_transfer_is_a_transfer() {
     check("two-phase-commit/coordinator-dies", "heuristic_abort", "ATOM", 0);
 }
 

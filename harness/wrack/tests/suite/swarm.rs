@@ -78,7 +78,7 @@ fn a_branch_repeats_the_run_until_its_moment_and_draws_new_faults() {
 /// The first run of the general search that shows the bug, when it became likely, and the sweep in plain words.
 #[test]
 #[ignore = "slow"]
-fn a_design_is_searched_without_a_scenario() {
+fn tier_all_a_design_is_searched_without_a_scenario() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("out");
     let sweep = |variant: &str, out: &Path| {
@@ -179,7 +179,7 @@ fn a_failure_of_a_swarm_is_reduced_to_a_scenario_without_a_swarm() {
 
 #[test]
 #[ignore = "slow"]
-fn a_guided_sweep_does_not_depend_on_the_number_of_jobs_and_can_be_resumed() {
+fn tier_all_a_guided_sweep_does_not_depend_on_the_number_of_jobs_and_can_be_resumed() {
     let folder = tempfile::tempdir().unwrap();
     let scenario = written(folder.path(), "");
     let sweep = |out: &Path, jobs: &str, more: &[&str]| {

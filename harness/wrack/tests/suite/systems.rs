@@ -61,10 +61,7 @@ pub(crate) fn program(folder: &Path, is_ordinary: bool) -> Command {
         // An ordinary user may not be able to read the folder of the program.
         let copy = folder.join("program");
         if !copy.exists() {
-            // A link saves copying over 100 MB for each test, but works only within a file system.
-            if fs::hard_link(command.get_program(), &copy).is_err() {
-                fs::copy(command.get_program(), &copy).unwrap();
-            }
+            fs::copy(command.get_program(), &copy).unwrap();
             chown(folder, Some(ORDINARY), Some(ORDINARY)).unwrap();
         }
         command = Command::new(copy);
@@ -356,7 +353,7 @@ fn the_primary_of_redis_with_sentinel_is_found_and_cut_off() {
 
 #[test]
 #[ignore = "slow"]
-fn other_commands_run_a_system_in_the_place_of_a_design() {
+fn tier_all_other_commands_run_a_system_in_the_place_of_a_design() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
@@ -520,7 +517,7 @@ fn nothing_is_left_of_an_interrupted_run() {
 /// Only some pauses meet the holder of the lock, so the verdict of a single run is open.
 #[test]
 #[ignore = "slow"]
-fn members_of_a_running_system_pause_in_place_of_a_failpoint() {
+fn tier_all_members_of_a_running_system_pause_in_place_of_a_failpoint() {
     if lacks(&[Need::Namespaces, Need::Redis]) {
         return;
     }

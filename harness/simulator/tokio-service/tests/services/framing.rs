@@ -112,7 +112,8 @@ fn correct_framing_is_valid_in_every_seed() {
 }
 
 #[test]
-fn each_mistake_is_found_and_its_cause_names_what_tcp_did() {
+#[ignore = "slow"]
+fn tier_all_each_mistake_is_found_and_its_cause_names_what_tcp_did() {
     for (variant, remarks) in [
         ("drops_the_rest", &["a TCP read that returns the data of several writes"][..]),
         ("expects_whole_lines", &["a whole message", "the end of a message"]),
@@ -128,7 +129,8 @@ fn each_mistake_is_found_and_its_cause_names_what_tcp_did() {
 }
 
 #[test]
-fn a_missed_slo_names_what_tcp_did() {
+#[ignore = "slow"]
+fn tier_all_a_missed_slo_names_what_tcp_did() {
     let sections = format!("{PAUSE}\nslo = [{{ metric = 'availability', at_least = '90%' }}]");
     let failure = Scenario::new("drops_the_rest", &sections).failure::<Tested>();
     assert!(failure.contains("The SLO is met in a rerun in which no TCP read joins"), "{failure}");

@@ -49,7 +49,8 @@ fn response_without_button(day: &str, step: usize) -> Option<Value> {
 /// this, because the check and the post-mortem need the same runs.
 #[test]
 #[ignore = "slow"]
-fn every_built_in_step_has_evidence_and_its_runbook_beats_waiting_and_pressing_everything() {
+fn tier_all_every_built_in_step_has_evidence_and_its_runbook_beats_waiting_and_pressing_everything()
+{
     let designs = Catalogue::builtin();
     assert_eq!(
         std::fs::read_dir(root().join("scenarios/gamedays")).unwrap().count(),

@@ -96,7 +96,7 @@ while True:
 
 #[test]
 #[ignore = "slow"]
-fn an_alternative_names_a_system_whose_event_lag_comes_from_its_history() {
+fn tier_all_an_alternative_names_a_system_whose_event_lag_comes_from_its_history() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -69,7 +69,7 @@ fn check_built_in(cases: &[(&str, &str, &str)]) {
 
 #[test]
 #[ignore = "slow"]
-fn the_planted_bugs_of_the_shop_are_found() {
+fn tier_all_the_planted_bugs_of_the_shop_are_found() {
     if !lacks(&[Need::Namespaces]) {
         check_built_in(&[
             ("charges", "shop-charges", "changes were sent again with the same id"),
@@ -84,7 +84,7 @@ fn the_planted_bugs_of_the_shop_are_found() {
 
 #[test]
 #[ignore = "slow"]
-fn databases_keep_their_isolation_level_and_no_higher_one() {
+fn tier_all_databases_keep_their_isolation_level_and_no_higher_one() {
     let broken = "\n  serializable                       violated";
     if !lacks(&[Need::Namespaces, Need::PostgreSql, Need::MariaDb]) {
         check_built_in(&[
@@ -98,7 +98,7 @@ fn databases_keep_their_isolation_level_and_no_higher_one() {
 
 #[test]
 #[ignore = "slow"]
-fn redis_streams_deliver_each_message() {
+fn tier_all_redis_streams_deliver_each_message() {
     if !lacks(&[Need::Namespaces, Need::Redis]) {
         check_built_in(&[("queue", "redis-streams", "valid    queue-delivery")]);
     }

@@ -245,7 +245,7 @@ fn an_upgrade_is_done_only_if_the_new_version_keeps_running() {
 
 #[test]
 #[ignore = "slow"]
-fn a_restart_fails_if_the_program_exits_again() {
+fn tier_all_a_restart_fails_if_the_program_exits_again() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

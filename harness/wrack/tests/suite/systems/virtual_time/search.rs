@@ -41,7 +41,7 @@ fn a_search_finds_an_answer_before_the_sync() {
 
 #[test]
 #[ignore = "slow"]
-fn a_crash_at_each_place_finds_a_window_of_no_duration() {
+fn tier_all_a_crash_at_each_place_finds_a_window_of_no_duration() {
     if lacks(&[Need::Namespaces]) {
         return;
     }

@@ -65,7 +65,7 @@ fn all_kinds_of_state_come_back() {
 
 #[test]
 #[ignore = "slow"]
-fn the_order_of_seeds_and_the_number_of_jobs_change_nothing() {
+fn tier_all_the_order_of_seeds_and_the_number_of_jobs_change_nothing() {
     if lacks(&[Need::Namespaces]) {
         return;
     }
