@@ -58,6 +58,27 @@ def click(browser: Browser, selector: str) -> None:
     browser.click(selector)
 
 
+def click_link(browser: Browser, start: str, end: str) -> None:
+    """Clicks halfway along a link, which may be curved."""
+    browser.evaluate("queue")
+    link = f'[data-link="{start}"][data-to="{end}"]'
+    point = browser.evaluate(f"""(() => {{
+        const path = document.querySelector('path{link}, {link} path');
+        path.scrollIntoView({{block: 'center'}});
+        const middle = path.getPointAtLength(path.getTotalLength() / 2);
+        return DOMPoint.fromPoint(middle).matrixTransform(path.getScreenCTM()).toJSON();
+    }})()""")
+    for kind in ("mousePressed", "mouseReleased"):
+        browser.send(
+            "Input.dispatchMouseEvent",
+            type=kind,
+            x=point["x"],
+            y=point["y"],
+            button="left",
+            clickCount=1,
+        )
+
+
 def press(browser: Browser, label: str) -> None:
     """Clicks the button whose text begins with these words."""
     browser.evaluate("queue")
@@ -105,8 +126,7 @@ def plays_a_sandbox(browser: Browser, url: str, axe: str, artifacts: pathlib.Pat
     await_text(browser, '[data-node="store"]', "down")
     press(browser, "End it now")
     await_text(browser, "#history", "until 7.0 s")
-    # The middle of this link's box is on the link, and on no other.
-    click(browser, '[data-link="owner-2"][data-to="clients"]')
+    click_link(browser, "owner-2", "clients")
     await_text(browser, "#history", "Cut the link")
     browser.evaluate("document.querySelector('[data-stops]').focus()")
     browser.key("ArrowRight")
@@ -157,7 +177,7 @@ def plays_a_day(
     press(browser, "Forward 5 s")
     await_text(other, "#history", "done")
     press(browser, "Reveal the answer")
-    press(browser, "Yes")
+    click(browser, "#confirm")
     await_text(browser, "#facilitation", "The host of owner-1 died")
     press(browser, "Show the answer to the team")
     await_text(other, "#reveal", "The host of owner-1 died")
