@@ -61,10 +61,11 @@ logs=$artifacts/steps
 # shellcheck source=tools/environment.sh
 source tools/environment.sh
 wrack=$target/debug/wrack
-first=$((RANDOM << 15 | RANDOM))
+# The first seed of the reference runs. Only the nightly tier draws it, so that a commit always gets the same result.
+first=1000
 
 if $all; then
-    seeds=20 releases=all
+    seeds=20 releases=all first=$((RANDOM << 15 | RANDOM))
     export CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true WRACK_ALL_CASES=1
 else
     # Most tests run short commands, which would spend a seventh of their time clearing huge pages.
