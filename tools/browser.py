@@ -143,7 +143,10 @@ class Browser:
         box = self.evaluate(f"{element}.scrollIntoView({{block: 'center'}}), {element}.getBoundingClientRect().toJSON()")
         for kind, share in [("mousePressed", start), ("mouseMoved", end), ("mouseReleased", end)]:
             x, y = box["x"] + share * box["width"], box["y"] + box["height"] / 2
-            self.send("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
+            self.mouse(kind, x, y)
+
+    def mouse(self, kind: str, x: float, y: float) -> None:
+        self.send("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
 
     def click(self, selector):
         self.drag(selector, 0.5, 0.5)

@@ -63,20 +63,13 @@ def click_link(browser: Browser, start: str, end: str) -> None:
     browser.evaluate("queue")
     link = f'[data-link="{start}"][data-to="{end}"]'
     point = browser.evaluate(f"""(() => {{
-        const path = document.querySelector('path{link}, {link} path');
+        const path = document.querySelector('{link} path');
         path.scrollIntoView({{block: 'center'}});
         const middle = path.getPointAtLength(path.getTotalLength() / 2);
         return DOMPoint.fromPoint(middle).matrixTransform(path.getScreenCTM()).toJSON();
     }})()""")
     for kind in ("mousePressed", "mouseReleased"):
-        browser.send(
-            "Input.dispatchMouseEvent",
-            type=kind,
-            x=point["x"],
-            y=point["y"],
-            button="left",
-            clickCount=1,
-        )
+        browser.mouse(kind, point["x"], point["y"])
 
 
 def press(browser: Browser, label: str) -> None:

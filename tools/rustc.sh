@@ -9,8 +9,8 @@ set -euo pipefail
 # Beyond those in the development profile, these crates save the full suite more time than their optimisation takes.
 # Level z compiles fastest, but calls the generic functions of unoptimised crates where they have them.
 case ${CARGO_PKG_NAME:-} in
-    wrack-designs | wrack-engines | wrack-guarantees | wrack-nemesis | wrack-parts | wrack-redaction | wrack-symbols | wrack-tracee) level=2 ;;
-    wrack-runner | wrack-virtual-time) level=2 ;;
+    wrack-designs | wrack-engines | wrack-guarantees | wrack-nemesis | wrack-parts | wrack-redaction | \
+        wrack-runner | wrack-symbols | wrack-tracee | wrack-virtual-time) level=2 ;;
     wrack-checkers | wrack-metrics) level=z ;;
     *) level=0 ;;
 esac
