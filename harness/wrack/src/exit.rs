@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError, mpsc};
 use std::thread;
 use std::time::Duration;
 
+use cpu_time::ProcessTime;
 use wrack_history::gameday::Standing;
 use wrack_plain_text::document::{Document, Line, Tone};
 use wrack_plain_text::{account, text};
@@ -220,11 +221,13 @@ pub fn guarded(command: impl FnOnce() -> Result<Exit, Failure>) -> ExitCode {
 }
 
 /// A callback of a design that runs for this time is considered to be in an endless loop.
-const STUCK_AFTER_SECONDS: u32 = 30;
+const STUCK_AFTER_SECONDS: u64 = 30;
 
 /// Ends the process if a callback of a design does not return. A thread in an endless loop cannot be stopped.
 fn end_if_stuck() {
-    let (node, seed) = wait_for_stuck(STUCK_AFTER_SECONDS);
+    let (node, seed) = wait_for_stuck(Duration::from_secs(STUCK_AFTER_SECONDS), || {
+        ProcessTime::now().as_duration()
+    });
     let message = format!(
         "error: a callback of {node} has not returned for {STUCK_AFTER_SECONDS} s with seed {seed}: the design is in \
          an endless loop"

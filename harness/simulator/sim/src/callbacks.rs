@@ -13,6 +13,8 @@ use crate::node::{NodeId, place_in_source};
 
 /// How often the running callbacks are inspected.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// A process that uses less CPU time between two looks does nothing else.
+const IDLE_CPU_TIME: Duration = Duration::from_millis(1);
 
 static RUNS: Mutex<Vec<Weak<Shown>>> = Mutex::new(Vec::new());
 
@@ -61,28 +63,30 @@ fn node_of(current: u64) -> Option<NodeId> {
     (current as u16).checked_sub(1).map(NodeId)
 }
 
-/// Waits until a design's callback has run for the given number of seconds. Returns the name of its
-/// node and the seed of its run.
+/// Waits until a design's callback has run for this long. Returns the name of its node and the seed of its run.
 ///
-/// Seconds are counted one by one, so that a stopped process does not appear stuck.
+/// `cpu_time` returns the CPU time of the process.
 #[expect(clippy::disallowed_methods, reason = "it watches runs from outside, in real time")]
-pub fn wait_for_stuck(seconds: u32) -> (SmolStr, u64) {
-    let mut known = Vec::<(Weak<Shown>, u64, u32)>::new();
+pub fn wait_for_stuck(limit: Duration, cpu_time: impl Fn() -> Duration) -> (SmolStr, u64) {
+    let mut known = Vec::<(Weak<Shown>, u64, Duration)>::new();
     loop {
+        let before = cpu_time();
         thread::sleep(LOOK_EVERY);
+        let step = running_time(cpu_time().saturating_sub(before));
         let runs = RUNS.lock().unwrap_or_else(PoisonError::into_inner).clone();
         known = runs
             .into_iter()
             .filter_map(|run| {
                 let current = run.upgrade()?.current.load(Relaxed);
-                let same = |(other, before, _): &&(Weak<Shown>, u64, u32)| {
+                let same = |(other, before, _): &&(Weak<Shown>, u64, Duration)| {
                     other.ptr_eq(&run) && *before == current && current != 0
                 };
-                let looks = known.iter().find(same).map_or(0, |(.., looks)| looks + 1);
-                Some((run, current, looks))
+                let time =
+                    known.iter().find(same).map_or(Duration::ZERO, |(.., time)| *time + step);
+                Some((run, current, time))
             })
             .collect();
-        let stuck = known.iter().find(|(.., looks)| *looks >= seconds);
+        let stuck = known.iter().find(|(.., time)| *time >= limit);
         let found = stuck.and_then(|(run, current, _)| {
             let (run, node) = (run.upgrade()?, node_of(*current)?);
             Some((run.names.get(node.index())?.clone(), run.seed))
@@ -91,6 +95,13 @@ pub fn wait_for_stuck(seconds: u32) -> (SmolStr, u64) {
             return found;
         }
     }
+}
+
+/// How long a callback has run between two looks, if the process has used this much CPU time.
+///
+/// On a busy machine, a callback mostly waits for a core, and that is not its fault. If nothing runs at all, it is blocked.
+fn running_time(cpu_time: Duration) -> Duration {
+    if cpu_time < IDLE_CPU_TIME { LOOK_EVERY } else { cpu_time.min(LOOK_EVERY) }
 }
 
 thread_local! {
@@ -117,7 +128,7 @@ pub(crate) fn last_panic() -> SmolStr {
 
 #[cfg(test)]
 mod tests {
-    use super::{Current, NodeId, wait_for_stuck};
+    use super::*;
 
     #[test]
     fn a_callback_that_does_not_return_is_found() {
@@ -126,8 +137,15 @@ mod tests {
         busy.enter(NodeId(0));
         busy.leave();
         stuck.enter(NodeId(1));
-        assert_eq!(wait_for_stuck(1), ("n2".into(), 7));
+        assert_eq!(wait_for_stuck(LOOK_EVERY, || Duration::ZERO), ("n2".into(), 7));
         assert_eq!(stuck.take(), Some(NodeId(1)));
         assert_eq!(stuck.take(), None);
+    }
+
+    #[test]
+    fn waiting_for_a_core_does_not_count_as_running() {
+        let counted =
+            [0, 15, 900, 4_000].map(|ms| running_time(Duration::from_millis(ms)).as_millis());
+        assert_eq!(counted, [1_000, 15, 900, 1_000]);
     }
 }
