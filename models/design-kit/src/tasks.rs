@@ -2,11 +2,10 @@
 //!
 //! The oldest tasks are polled after each event, which is fastest while there are few. The others have a waker each.
 
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::task::{Context, Wake, Waker};
 
-use rustc_hash::FxHashMap;
 use smallvec::SmallVec;
 
 use crate::node::Task;
@@ -24,28 +23,38 @@ pub(crate) struct Tasks<'a> {
 /// Tasks that are polled only when they are woken, or if they have stored their waker nowhere.
 #[derive(Default)]
 pub struct Executor<'a> {
-    awake: Vec<Entry<'a>>,
-    asleep: FxHashMap<u64, Entry<'a>>,
+    /// A task stays in its slot, and leaves its waker to the next one.
+    slots: Vec<Slot<'a>>,
+    free: Vec<usize>,
+    /// The slots to poll after the next event.
+    awake: Vec<usize>,
     /// Empty between two polls. It only saves an allocation.
-    due: Vec<Entry<'a>>,
-    woken: Woken,
+    due: Vec<usize>,
+    woken: Arc<Link>,
     last_number: u64,
 }
 
-struct Entry<'a> {
-    task: Task<'a>,
+struct Slot<'a> {
+    task: Option<Task<'a>>,
+    /// The task's position in the order of arrival.
+    number: u64,
     alarm: Arc<Alarm>,
     waker: Waker,
 }
 
-/// The numbers of sleeping tasks that were woken. A waker must be `Sync`, although a node has one thread.
-type Woken = Arc<Mutex<Vec<u64>>>;
+/// A link in the list of the sleeping tasks that were woken: a slot plus 1, or 0 at the end.
+///
+/// A waker must be `Sync`, although a node has one thread. So these atomics are only loaded and stored, which costs nothing.
+#[derive(Default)]
+struct Link(AtomicUsize);
 
+#[derive(Default)]
 struct Alarm {
-    number: u64,
+    slot: usize,
     has_rung: AtomicBool,
     is_asleep: AtomicBool,
-    woken: Woken,
+    first: Arc<Link>,
+    next: Link,
 }
 
 impl<'a> Tasks<'a> {
@@ -74,7 +83,7 @@ impl<'a> Tasks<'a> {
         }
         let Some(backlog) = &mut self.backlog else { return };
         backlog.poll();
-        if backlog.awake.is_empty() && backlog.asleep.is_empty() {
+        if backlog.free.len() == backlog.slots.len() {
             self.backlog = None;
         }
     }
@@ -83,45 +92,74 @@ impl<'a> Tasks<'a> {
 impl<'a> Executor<'a> {
     /// Adds a task.
     pub fn push(&mut self, task: Task<'a>) {
-        self.last_number += 1;
-        let (has_rung, is_asleep) = Default::default();
-        let alarm = Arc::new(Alarm {
-            number: self.last_number,
-            has_rung,
-            is_asleep,
-            woken: Arc::clone(&self.woken),
+        let position = self.free.pop().unwrap_or_else(|| {
+            self.slots.push(Slot::new(self.slots.len(), &self.woken));
+            self.slots.len() - 1
         });
-        self.awake.push(Entry { task, waker: Arc::clone(&alarm).into(), alarm });
+        let slot = &mut self.slots[position];
+        if slot.has_shared_waker() {
+            *slot = Slot::new(position, &self.woken);
+        }
+        self.last_number += 1;
+        slot.number = self.last_number;
+        slot.task = Some(task);
+        self.awake.push(position);
     }
 
     /// Polls the tasks that are awake, and then those that they wake.
     pub fn poll(&mut self) {
         let mut due = std::mem::replace(&mut self.awake, std::mem::take(&mut self.due));
         loop {
-            let mut woken = self.woken.lock().expect("no task runs under this lock");
-            due.extend(woken.drain(..).filter_map(|number| self.asleep.remove(&number)));
-            drop(woken);
+            let mut woken = self.woken.take();
+            while let Some(position) = woken {
+                due.push(position);
+                woken = self.slots[position].alarm.next.take();
+            }
             if due.is_empty() {
                 self.due = due;
                 return;
             }
-            due.sort_unstable_by_key(|entry| entry.alarm.number);
-            due.drain(..).for_each(|entry| self.poll_one(entry));
+            due.sort_unstable_by_key(|position| self.slots[*position].number);
+            due.drain(..).for_each(|position| self.poll_one(position));
         }
     }
 
-    fn poll_one(&mut self, mut entry: Entry<'a>) {
-        entry.alarm.has_rung.store(false, Relaxed);
-        if entry.task.as_mut().poll(&mut Context::from_waker(&entry.waker)).is_ready() {
-            return;
-        }
-        // If only the entry has the waker, a future of the design relies on being polled.
-        if entry.alarm.has_rung.load(Relaxed) || Arc::strong_count(&entry.alarm) == 2 {
-            self.awake.push(entry);
+    fn poll_one(&mut self, position: usize) {
+        let slot = &mut self.slots[position];
+        slot.alarm.has_rung.store(false, Relaxed);
+        let task = slot.task.as_mut().expect("only a slot with a task is due");
+        if task.as_mut().poll(&mut Context::from_waker(&slot.waker)).is_ready() {
+            slot.task = None;
+            self.free.push(position);
+        } else if slot.alarm.has_rung.load(Relaxed) || !slot.has_shared_waker() {
+            // A future that stores no waker relies on being polled.
+            self.awake.push(position);
         } else {
-            entry.alarm.is_asleep.store(true, Relaxed);
-            self.asleep.insert(entry.alarm.number, entry);
+            slot.alarm.is_asleep.store(true, Relaxed);
         }
+    }
+}
+
+impl Slot<'_> {
+    fn new(slot: usize, first: &Arc<Link>) -> Self {
+        let alarm = Arc::new(Alarm { slot, first: Arc::clone(first), ..Alarm::default() });
+        Self { task: None, number: 0, waker: Arc::clone(&alarm).into(), alarm }
+    }
+
+    fn has_shared_waker(&self) -> bool {
+        Arc::strong_count(&self.alarm) > 2
+    }
+}
+
+impl Link {
+    fn set(&self, slot: Option<usize>) {
+        self.0.store(slot.map_or(0, |slot| slot + 1), Relaxed);
+    }
+
+    fn take(&self) -> Option<usize> {
+        let slot = self.0.load(Relaxed).checked_sub(1);
+        self.set(None);
+        slot
     }
 }
 
@@ -132,8 +170,10 @@ impl Wake for Alarm {
 
     fn wake_by_ref(self: &Arc<Self>) {
         self.has_rung.store(true, Relaxed);
-        if self.is_asleep.swap(false, Relaxed) {
-            self.woken.lock().expect("no task runs under this lock").push(self.number);
+        if self.is_asleep.load(Relaxed) {
+            self.is_asleep.store(false, Relaxed);
+            self.next.set(self.first.take());
+            self.first.set(Some(self.slot));
         }
     }
 }
@@ -166,5 +206,24 @@ mod tests {
         [900, 100].iter().for_each(|number| wakers.borrow()[number].wake_by_ref());
         assert_eq!(poll()[OLDEST_MAX..], [100, 500, 900]);
         assert_eq!(poll()[OLDEST_MAX..], [500]);
+    }
+
+    #[test]
+    fn the_waker_of_a_finished_task_does_not_wake_its_successor() {
+        let (polls, wakers) = (&RefCell::new(0), &RefCell::new(Vec::new()));
+        let mut tasks = Executor::default();
+        for outcome in [Poll::Ready(()), Poll::Pending] {
+            tasks.push(Box::pin(poll_fn(move |task| {
+                *polls.borrow_mut() += 1;
+                wakers.borrow_mut().push(task.waker().clone());
+                outcome
+            })));
+            tasks.poll();
+        }
+        for (waker, expected) in [(0, 2), (1, 3)] {
+            wakers.borrow()[waker].wake_by_ref();
+            tasks.poll();
+            assert_eq!(*polls.borrow(), expected);
+        }
     }
 }

@@ -357,7 +357,7 @@ impl<'a> Caller<'a> {
         call.attempts_sent.update(|attempts| attempts + 1);
         let request = replica.begin(self.process);
         let _trial = call.count_trial(request.is_trial());
-        let answer = self.process.within(timeout_ns, self.send(call, replica.id)).await;
+        let answer = self.process.within(timeout_ns, pin!(self.send(call, replica.id))).await;
         let result = self.interpret(call, answer);
         request.end(call.link, self.process, result.as_ref().err());
         result

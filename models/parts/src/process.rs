@@ -331,7 +331,7 @@ impl<'a> Process<'a> {
         }
     }
 
-    /// The output of a future, or `None` if it takes longer than the timeout.
+    /// The output of a future, or `None` if it takes longer than the timeout. A large future is better pinned than moved here.
     pub async fn within<T>(&self, timeout_ns: u64, future: impl Future<Output = T>) -> Option<T> {
         let mut future = pin!(future);
         let mut timeout = pin!(self.sleep(timeout_ns));

@@ -219,6 +219,7 @@ impl<M> FlowContext<M> {
     }
 
     /// The settings of the active control with this name, if there is one.
+    #[inline]
     pub fn control(&self, name: &str) -> Option<Settings> {
         let shared = self.shared.borrow();
         let control = shared.controls.iter().find(|control| control.name == name);
@@ -313,30 +314,28 @@ impl<M> FlowContext<M> {
         std::iter::successors(Some(first), |_| self.try_recv()).collect()
     }
 
-    /// Waits for this many nanoseconds on the node's monotonic clock.
-    pub async fn sleep(&self, ns: u64) {
-        let timer = {
+    /// Arms a timer that fires after this many nanoseconds on the node's monotonic clock.
+    pub fn timer(&self, ns: u64) -> Timer<'_, M> {
+        let number = {
             let shared = &mut *self.shared.borrow_mut();
             shared.next_timer += 1;
             shared.next_timer - 1
         };
-        self.with(|cx| cx.arm(timer, ns));
-        let mut armed = Armed { cx: self, timer, fired: false };
+        self.with(|cx| cx.arm(number, ns));
+        Timer { cx: self, number, has_fired: false }
+    }
+
+    /// Waits for this many nanoseconds on the node's monotonic clock.
+    pub async fn sleep(&self, ns: u64) {
+        let mut timer = self.timer(ns);
         poll_fn(|task| {
-            let Shared { fired, sleepers, .. } = &mut *self.shared.borrow_mut();
-            match fired.iter().position(|other| *other == timer) {
-                Some(place) => {
-                    fired.swap_remove(place);
-                    armed.fired = true;
-                    Poll::Ready(())
-                }
-                None => {
-                    if needs_waking(task.waker()) {
-                        sleepers.insert(timer, task.waker().clone());
-                    }
-                    Poll::Pending
-                }
+            if timer.has_fired() {
+                return Poll::Ready(());
             }
+            if needs_waking(task.waker()) {
+                self.shared.borrow_mut().sleepers.insert(timer.number, task.waker().clone());
+            }
+            Poll::Pending
         })
         .await;
     }
@@ -391,20 +390,33 @@ pub fn needs_waking(waker: &Waker) -> bool {
     waker.data() != Waker::noop().data()
 }
 
-/// Disarms the timer if the wait for it is cancelled.
-struct Armed<'a, M> {
+/// A timer of a flow. Dropping it disarms it.
+pub struct Timer<'a, M> {
     cx: &'a FlowContext<M>,
-    timer: u64,
-    fired: bool,
+    number: u64,
+    has_fired: bool,
 }
 
-impl<M> Drop for Armed<'_, M> {
+impl<M> Timer<'_, M> {
+    /// Whether its time has come.
+    #[inline]
+    pub fn has_fired(&mut self) -> bool {
+        let fired = &mut self.cx.shared.borrow_mut().fired;
+        if let Some(place) = fired.iter().position(|other| *other == self.number) {
+            fired.swap_remove(place);
+            self.has_fired = true;
+        }
+        self.has_fired
+    }
+}
+
+impl<M> Drop for Timer<'_, M> {
     fn drop(&mut self) {
         // When a node crashes, its flow is dropped outside of any callback, and the engine has
         // already removed its timers.
-        if !self.fired && self.cx.shared.try_borrow_mut().is_ok() {
-            self.cx.with(|cx| cx.disarm(self.timer));
-            self.cx.shared.borrow_mut().sleepers.remove(&self.timer);
+        if !self.has_fired && self.cx.shared.try_borrow_mut().is_ok() {
+            self.cx.with(|cx| cx.disarm(self.number));
+            self.cx.shared.borrow_mut().sleepers.remove(&self.number);
         }
     }
 }

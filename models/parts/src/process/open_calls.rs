@@ -1,10 +1,10 @@
 //! The calls of a node that wait for their answers.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::task::{Poll, Waker};
 
+use rustc_hash::FxHashMap;
 use wrack_history::Value;
 use wrack_sim::{NodeId, Reply};
 
@@ -22,7 +22,7 @@ pub enum Answer {
 
 /// The open calls, by their numbers. An answer to any other call has come too late, and is ignored.
 #[derive(Default)]
-pub struct OpenCalls(RefCell<BTreeMap<u64, OpenCall>>);
+pub struct OpenCalls(RefCell<FxHashMap<u64, OpenCall>>);
 
 struct OpenCall {
     callee: NodeId,
@@ -63,6 +63,9 @@ impl OpenCalls {
     /// The numbers of the calls that this node has yet to answer.
     pub fn awaited_from(&self, callee: NodeId) -> Vec<u64> {
         let calls = self.0.borrow();
-        calls.iter().filter(|(_, call)| call.callee == callee).map(|(number, _)| *number).collect()
+        let open = calls.iter().filter(|(_, call)| call.callee == callee);
+        let mut numbers = Vec::from_iter(open.map(|(number, _)| *number));
+        numbers.sort_unstable();
+        numbers
     }
 }

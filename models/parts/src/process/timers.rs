@@ -3,10 +3,10 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::future::poll_fn;
-use std::task::{Context, Poll, Waker};
+use std::task::{Poll, Waker};
 
-use wrack_design_kit::declare::Task;
 use wrack_sim::FlowContext;
+use wrack_sim::flow::Timer;
 
 use crate::message::Message;
 
@@ -22,12 +22,15 @@ pub struct Timers {
     last_number: Cell<u64>,
 }
 
-/// Removes a timer when its wait ends or is cancelled.
+/// Removes a timer if its wait is cancelled.
 struct Sleeping<'a>(&'a Timers, TimerId);
 
 impl Drop for Sleeping<'_> {
     fn drop(&mut self) {
-        self.0.sleepers.borrow_mut().remove(&self.1);
+        let Self(timers, id @ (deadline_ns, _)) = *self;
+        if timers.passed_ns.get() < deadline_ns {
+            timers.sleepers.borrow_mut().remove(&id);
+        }
     }
 }
 
@@ -53,7 +56,7 @@ impl Timers {
 /// The timers of the engine that a process has set, the latest deadline first.
 pub struct Alarms<'a> {
     cx: &'a FlowContext<Message>,
-    set: Vec<(u64, Task<'a>)>,
+    set: Vec<(u64, Timer<'a, Message>)>,
 }
 
 impl<'a> Alarms<'a> {
@@ -64,7 +67,7 @@ impl<'a> Alarms<'a> {
     /// Wakes the tasks whose deadlines have passed, if an alarm has gone off.
     pub fn wake_due(&mut self, timers: &Timers) {
         let count = self.set.len();
-        while self.set.pop_if(|(_, alarm)| has_gone_off(alarm)).is_some() {}
+        while self.set.pop_if(|(_, alarm)| alarm.has_fired()).is_some() {}
         if self.set.len() == count {
             return;
         }
@@ -85,14 +88,6 @@ impl<'a> Alarms<'a> {
         if self.set.last().is_some_and(|(alarm_ns, _)| *alarm_ns <= deadline_ns) {
             return;
         }
-        let mut alarm: Task<'a> =
-            Box::pin(self.cx.sleep(deadline_ns.saturating_sub(self.cx.now())));
-        // The first poll arms it.
-        has_gone_off(&mut alarm);
-        self.set.push((deadline_ns, alarm));
+        self.set.push((deadline_ns, self.cx.timer(deadline_ns.saturating_sub(self.cx.now()))));
     }
-}
-
-fn has_gone_off(alarm: &mut Task<'_>) -> bool {
-    alarm.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready()
 }

@@ -44,7 +44,7 @@ pub struct Undoable {
 }
 
 pub type StepResult = Result<(), Stop>;
-/// Steps contain steps, so their futures need a box.
+/// A step inside another one needs a box.
 type RunningStep<'a> = Pin<Box<dyn Future<Output = StepResult> + 'a>>;
 
 impl Replica<'_> {
@@ -66,7 +66,7 @@ impl Replica<'_> {
         place: Place,
     ) -> StepResult {
         for step in steps.iter().filter(|step| !step.is_background) {
-            self.take_step(job, step, place).await?;
+            self.take_step(job, step, step.share_per_million, place).await?;
         }
         Ok(())
     }
@@ -75,44 +75,49 @@ impl Replica<'_> {
     pub(super) async fn take_background_steps(&self, job: &Job<'_>, origin: u64) {
         job.deadline_ns.set(None);
         for step in job.endpoint.steps.iter().filter(|step| step.is_background) {
-            _ = self.take_step(job, step, Place { origin, transaction: None }).await;
+            _ = self.take_inner_step(job, step, Place { origin, transaction: None }).await;
         }
     }
 
-    fn take_step<'a>(&'a self, job: &'a Job<'_>, step: &'a Step, place: Place) -> RunningStep<'a> {
-        self.take_share_of_step(job, step, step.share_per_million, place)
-    }
-
-    fn take_share_of_step<'a>(
+    /// Takes a step inside another step.
+    fn take_inner_step<'a>(
         &'a self,
         job: &'a Job<'_>,
         step: &'a Step,
-        per_million: u32,
         place: Place,
     ) -> RunningStep<'a> {
-        Box::pin(async move {
-            if !self.process.chance(per_million) {
-                return Ok(());
+        Box::pin(self.take_step(job, step, step.share_per_million, place))
+    }
+
+    /// Takes a step with this probability.
+    async fn take_step(
+        &self,
+        job: &Job<'_>,
+        step: &Step,
+        per_million: u32,
+        place: Place,
+    ) -> StepResult {
+        if !self.process.chance(per_million) {
+            return Ok(());
+        }
+        let mut retries = step.conflict_retries;
+        let mut result = loop {
+            match self.take_once(job, step, place).await {
+                Err(Stop::Declined(Decline::Conflict)) if retries > 0 => retries -= 1,
+                result => break result,
             }
-            let mut retries = step.conflict_retries;
-            let mut result = loop {
-                match self.take_once(job, step, place).await {
-                    Err(Stop::Declined(Decline::Conflict)) if retries > 0 => retries -= 1,
-                    result => break result,
-                }
-                self.process.deployment.record_retried_conflict(job.tag.operation());
-            };
-            if result.is_err() && (step.is_optional || step.fallback.is_some()) {
-                if matches!(result, Err(Stop::Failed(_))) {
-                    self.process.deployment.record_degraded(job.tag.operation());
-                }
-                Box::pin(self.undo(job, std::slice::from_ref(step))).await;
-                if let Some(fallback) = &step.fallback {
-                    result = self.take_step(job, fallback, place).await;
-                }
+            self.process.deployment.record_retried_conflict(job.tag.operation());
+        };
+        if result.is_err() && (step.is_optional || step.fallback.is_some()) {
+            if matches!(result, Err(Stop::Failed(_))) {
+                self.process.deployment.record_degraded(job.tag.operation());
             }
-            if step.is_optional { Ok(()) } else { result }
-        })
+            Box::pin(self.undo(job, std::slice::from_ref(step))).await;
+            if let Some(fallback) = &step.fallback {
+                result = self.take_inner_step(job, fallback, place).await;
+            }
+        }
+        if step.is_optional { Ok(()) } else { result }
     }
 
     /// Takes a step with all its copies, and notes whether it may have to be undone.
@@ -160,13 +165,13 @@ impl Replica<'_> {
             Action::Cached(call, cache) => {
                 (call, Box::pin(self.read_through(job, call, cache, place)).await?)
             }
-            Action::Sequence(steps) => return self.take_steps(job, steps, place).await,
+            Action::Sequence(steps) => return Box::pin(self.take_steps(job, steps, place)).await,
             Action::Parallel(steps) => {
-                let steps = steps.iter().map(|step| self.take_step(job, step, place));
+                let steps = steps.iter().map(|step| self.take_inner_step(job, step, place));
                 return all(steps, &job.trials).await;
             }
             Action::OneOf(steps) => {
-                return self.take_share_of_step(job, self.pick_one(steps), 1_000_000, place).await;
+                return Box::pin(self.take_step(job, self.pick_one(steps), 1_000_000, place)).await;
             }
             Action::Transaction(steps, transaction) => {
                 return Box::pin(self.transact(job, steps, transaction, place.origin)).await;
@@ -219,7 +224,7 @@ impl Replica<'_> {
         for Undoable { step, origin } in pending.into_iter().rev() {
             let undo = find(step).and_then(|step| step.undo.as_deref()).expect("it was noted");
             let place = Place { origin, transaction: None };
-            is_complete &= self.take_step(job, undo, place).await.is_ok();
+            is_complete &= self.take_inner_step(job, undo, place).await.is_ok();
         }
         job.deadline_ns.set(deadline_ns);
         is_complete
