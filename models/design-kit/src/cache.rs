@@ -1,6 +1,7 @@
 //! A cache on one node: rows in memory, each for its time to live.
 
 use std::cell::RefCell;
+use std::hash::Hash;
 
 use wrack_history::catalogue::NamedDoc;
 use wrack_history::{Fact, SmolStr};
@@ -55,7 +56,7 @@ pub async fn run(node: &Node, _rules: impl Sized) {
 }
 
 /// Evicts an entry if the control [`EVICT`] has shrunk the cache, and a new key needs room.
-pub fn make_room<M, K: Ord + Clone, V>(
+pub fn make_room<M, K: Ord + Hash + Clone, V>(
     cx: &FlowContext<M>,
     entries: &mut ExpiringMap<K, V>,
     key: &K,
@@ -67,7 +68,7 @@ pub fn make_room<M, K: Ord + Clone, V>(
 }
 
 /// Evicts entries at intervals, until the control [`EVICT`] ends.
-pub async fn evict<M, K: Ord + Clone, V>(
+pub async fn evict<M, K: Ord + Hash + Clone, V>(
     cx: &FlowContext<M>,
     entries: &RefCell<ExpiringMap<K, V>>,
 ) {

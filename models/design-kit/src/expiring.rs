@@ -1,10 +1,14 @@
 //! The entries of a cache: each lives until a deadline, and the one with the lowest rank is evicted first.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::hash::Hash;
+
+use rustc_hash::FxHashMap;
 
 /// Values by key, each with a deadline and a rank. An expired entry takes up room until it is replaced or evicted.
 pub struct ExpiringMap<K, V> {
-    entries: BTreeMap<K, Entry<V>>,
+    entries: FxHashMap<K, Entry<V>>,
+    /// An entry whose rank rises moves here only when it is about to be evicted, so that a hit costs one lookup.
     by_rank: BTreeSet<(u64, K)>,
 }
 
@@ -12,15 +16,17 @@ struct Entry<V> {
     value: V,
     until_ns: u64,
     rank: u64,
+    /// Its rank in `by_rank`.
+    filed_rank: u64,
 }
 
 impl<K, V> Default for ExpiringMap<K, V> {
     fn default() -> Self {
-        Self { entries: BTreeMap::new(), by_rank: BTreeSet::new() }
+        Self { entries: FxHashMap::default(), by_rank: BTreeSet::new() }
     }
 }
 
-impl<K: Ord + Clone, V> ExpiringMap<K, V> {
+impl<K: Ord + Hash + Clone, V> ExpiringMap<K, V> {
     /// The value under a key, unless it has expired. The clock is read only if there is an entry.
     pub fn get(&self, key: &K, now_ns: impl FnOnce() -> u64) -> Option<&V> {
         let entry = self.entries.get(key)?;
@@ -31,20 +37,20 @@ impl<K: Ord + Clone, V> ExpiringMap<K, V> {
     pub fn insert(&mut self, key: K, value: V, until_ns: u64, rank: u64) {
         self.remove(&key);
         self.by_rank.insert((rank, key.clone()));
-        self.entries.insert(key, Entry { value, until_ns, rank });
+        self.entries.insert(key, Entry { value, until_ns, rank, filed_rank: rank });
     }
 
-    /// Gives the entry of a key another rank, if there is one.
-    pub fn set_rank(&mut self, key: &K, rank: u64) {
-        let Some(entry) = self.entries.get_mut(key) else { return };
-        self.by_rank.remove(&(std::mem::replace(&mut entry.rank, rank), key.clone()));
-        self.by_rank.insert((rank, key.clone()));
+    /// Raises the rank of a key's entry, if there is one.
+    pub fn raise_rank(&mut self, key: &K, rank: u64) {
+        if let Some(entry) = self.entries.get_mut(key) {
+            entry.rank = rank.max(entry.rank);
+        }
     }
 
     /// Removes the entry of a key, if there is one.
     pub fn remove(&mut self, key: &K) {
         if let Some(entry) = self.entries.remove(key) {
-            self.by_rank.remove(&(entry.rank, key.clone()));
+            self.by_rank.remove(&(entry.filed_rank, key.clone()));
         }
     }
 
@@ -53,26 +59,34 @@ impl<K: Ord + Clone, V> ExpiringMap<K, V> {
         if self.entries.len() < size || self.entries.contains_key(key) {
             return false;
         }
-        let Some((_, evicted)) = self.by_rank.pop_first() else { return false };
-        self.entries.remove(&evicted);
-        true
+        while let Some((_, first)) = self.by_rank.pop_first() {
+            let entry = self.entries.get_mut(&first).expect("only entries have ranks");
+            if entry.filed_rank == entry.rank {
+                self.entries.remove(&first);
+                return true;
+            }
+            entry.filed_rank = entry.rank;
+            self.by_rank.insert((entry.rank, first));
+        }
+        false
     }
 
     /// Asks about each entry in the order of the keys whether to evict it. Returns the number of evicted entries.
     pub fn evict_if(&mut self, mut is_evicted: impl FnMut() -> bool) -> usize {
-        let evicted = Vec::from_iter(self.entries.keys().filter(|_| is_evicted()).cloned());
+        let mut evicted = Vec::from_iter(self.entries.keys().cloned());
+        evicted.sort_unstable();
+        evicted.retain(|_| is_evicted());
         evicted.iter().for_each(|key| self.remove(key));
         evicted.len()
-    }
-
-    /// The keys from this one on, in order.
-    pub fn keys_from(&self, first: K) -> impl Iterator<Item = &K> {
-        self.entries.range(first..).map(|(key, _)| key)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
+    use proptest::prelude::*;
+
     use super::ExpiringMap;
 
     #[test]
@@ -82,14 +96,27 @@ mod tests {
         assert_eq!([9, 10].map(|now_ns| map.get(&"a", || now_ns)), [Some(&7), None]);
     }
 
-    #[test]
-    fn a_full_map_evicts_the_lowest_rank_for_a_new_key() {
-        let mut map = ExpiringMap::default();
-        map.insert("a", (), 10, 1);
-        map.insert("b", (), 10, 2);
-        map.set_rank(&"a", 3);
-        assert!(!map.make_room(&"b", 2), "a known key needs no room");
-        assert!(map.make_room(&"c", 2));
-        assert_eq!(Vec::from_iter(map.keys_from("")), [&"a"]);
+    proptest! {
+        #[test]
+        fn a_full_map_evicts_the_lowest_rank_for_a_new_key(
+            uses in prop::collection::vec((0..8_u8, 0..20_u64, any::<bool>()), 0..80),
+        ) {
+            let mut map = ExpiringMap::default();
+            let mut ranks = BTreeMap::new();
+            for (key, rank, is_hit) in uses {
+                if is_hit {
+                    map.raise_rank(&key, rank);
+                    ranks.entry(key).and_modify(|known| *known = rank.max(*known));
+                    continue;
+                }
+                let needs_room = ranks.len() >= 4 && !ranks.contains_key(&key);
+                prop_assert_eq!(map.make_room(&key, 4), needs_room);
+                let lowest = ranks.iter().map(|(key, rank)| (*rank, *key)).min();
+                ranks.retain(|key, rank| !needs_room || Some((*rank, *key)) != lowest);
+                map.insert(key, (), 1, rank);
+                ranks.insert(key, rank);
+                prop_assert!((0..8).filter(|key| map.get(key, || 0).is_some()).eq(ranks.keys().copied()));
+            }
+        }
     }
 }

@@ -2,7 +2,7 @@
 //! kit's cache. It stores whichever value arrives last, unless a write has a condition.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::task::Poll;
 
@@ -44,6 +44,8 @@ pub struct CacheNode<'a> {
     process: &'a Process<'a>,
     settings: &'a Cache,
     entries: RefCell<ExpiringMap<EntryKey, Value>>,
+    /// The namespaces that have been filled.
+    namespaces: RefCell<BTreeSet<u64>>,
     /// The number of hits and fills so far. An entry's rank is that of its last use.
     uses: Cell<u64>,
     /// For each key, the highest version that has invalidated it.
@@ -79,8 +81,8 @@ pub async fn run(process: &Process<'_>, settings: &Cache, is_first_boot: bool) {
 
 impl<'a> CacheNode<'a> {
     pub fn new(process: &'a Process<'a>, settings: &'a Cache) -> Self {
-        let (entries, uses, invalidated, fences) = Default::default();
-        Self { process, settings, entries, uses, invalidated, fences }
+        let (entries, namespaces, uses, invalidated, fences) = Default::default();
+        Self { process, settings, entries, namespaces, uses, invalidated, fences }
     }
 
     /// Stores the keys of this node, as if each had been filled at a random time within the last `ttl`.
@@ -195,7 +197,7 @@ impl<'a> CacheNode<'a> {
             value = entries.get(&key, || self.process.now()).map(|_| self.initial_value(namespace));
         }
         if value.is_some() {
-            entries.set_rank(&key, self.next_use());
+            entries.raise_rank(&key, self.next_use());
         }
         let operation = request.tag.operation();
         if is_of_user(operation) {
@@ -205,6 +207,7 @@ impl<'a> CacheNode<'a> {
     }
 
     fn fill(&self, key: &SmolStr, namespace: u64, value: Value, ttl_ns: Option<u64>) {
+        self.namespaces.borrow_mut().insert(namespace);
         let key = (key.clone(), namespace);
         let mut entries = self.entries.borrow_mut();
         if self.settings.is_warm {
@@ -245,9 +248,8 @@ impl<'a> CacheNode<'a> {
             *latest = version.max(*latest);
         }
         let mut entries = self.entries.borrow_mut();
-        let of_key = entries.keys_from((key.clone(), 0)).take_while(|(other, _)| other == key);
-        for entry in Vec::from_iter(of_key.cloned()) {
-            entries.remove(&entry);
+        for namespace in self.namespaces.borrow().iter().chain([&WARM]) {
+            entries.remove(&(key.clone(), *namespace));
         }
     }
 
