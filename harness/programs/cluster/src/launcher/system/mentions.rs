@@ -289,11 +289,15 @@ fn best_place(text: &str, value: &str, labels: &BTreeSet<String>) -> Option<usiz
     places(text, value).min_by_key(|at| !ends_in_label(&text[..*at], labels))
 }
 
+/// The word that names a value behind this text. A number or a comma ends its reach.
+fn last_word(text: &str) -> Option<String> {
+    words(text.rsplit(|c: char| c.is_ascii_digit() || c == ',').next()?).next_back()
+}
+
 fn ends_in_label(text: &str, labels: &BTreeSet<String>) -> bool {
-    let near = text.rsplit(|c: char| c.is_ascii_digit() || c == ',').next().unwrap_or(text);
     // A key has digits, as in `k0_68`.
     let last = text.rsplit(|c: char| !c.is_alphanumeric()).find(|word| !word.is_empty());
-    words(near).next_back().into_iter().chain(last.map(Into::into)).any(|it| labels.contains(&it))
+    last_word(text).into_iter().chain(last.map(Into::into)).any(|it| labels.contains(&it))
 }
 
 /// Whether the value stands behind a label, or needs none; `None` if the message does not contain it.
@@ -302,15 +306,32 @@ fn is_labelled(message: &Message, value: &str, labels: &BTreeSet<String>) -> Opt
     let has_label = |before: &str| is_distinct || ends_in_label(before, labels);
     let parts = [&message.start, &message.body].into_iter().chain(&message.fields);
     let is_log = message.to.is_none();
+    let is_about_another = || parts.clone().any(|part| has_labelled_number(part, labels));
     let found = parts
+        .clone()
         .flat_map(|part| places(part, value).map(|at| (&part[..at], &part[at + value.len()..])));
     found
         .filter_map(|(before, after)| {
             let is_labelled = has_label(before);
-            let is_noise = is_log && is_process_id(before, after, is_labelled);
+            let is_noise = is_log && is_process_id(before, after, is_labelled)
+                || !is_labelled && ends_in_prefix(before)
+                || !is_labelled && last_word(before).is_some() && is_about_another();
             (!is_noise).then_some(is_labelled)
         })
         .max()
+}
+
+/// Whether a number behind this text is part of a name, as in `payment_7`.
+fn ends_in_prefix(text: &str) -> bool {
+    text.strip_suffix(['_', '-']).is_some_and(|rest| rest.ends_with(char::is_alphabetic))
+}
+
+/// Whether any number stands behind a word that is a label. The other fields of such a message are about that number.
+fn has_labelled_number(text: &str, labels: &BTreeSet<String>) -> bool {
+    let befores = text.match_indices(|c: char| c.is_ascii_digit()).map(|(at, _)| &text[..at]);
+    befores
+        .filter(|before| !before.ends_with(char::is_alphanumeric))
+        .any(|before| last_word(before).is_some_and(|word| labels.contains(&word)))
 }
 
 /// Whether the number between these parts of a log line looks like a process id: `[7] FATAL`, `pid=7`, or Redis's `7:M`.
@@ -375,7 +396,8 @@ mod tests {
         };
         let labelled = ["{\"order\":7}", "GET /orders/7", "where id = 7.", "orderId=7", "order-7"];
         check("7", Some(true), &labelled);
-        check("7", Some(false), &["{\"order\": 3, \"amount\": 7}", "(7,)", "order 3 7"]);
+        check("7", Some(false), &["{\"amount\": 7}", "(7,)", "order 3 7"]);
+        check("7", None, &["{\"order\": 3, \"amount\": 7}", "executed as payments_7", "worker-7"]);
         check("7", None, &["order 17", "order 7.5", "10.77.0.7", "12:7", "$7 payload", "k7"]);
         check("7", Some(true), &["job:k0_7", "PUT /k0/7"]);
         check("7", Some(false), &["job:k10_7", "k0 3 7"]);
