@@ -146,7 +146,7 @@ const BREAKER: Key = Key::optional(
     Form::AnyOf(&[Form::Table(&BREAKER_TABLE), Form::Flag]),
     "A circuit breaker for all replicas of the callee.",
 );
-const EJECT: Key = Key::optional(
+pub(super) const EJECT: Key = Key::optional(
     "eject",
     Form::AnyOf(&[
         Form::Table(&Table::of_parameters(&[AT_MOST, TRIAL, ERRORS]).including(&[BREAKER_TABLE])),

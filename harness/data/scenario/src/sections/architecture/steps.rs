@@ -335,6 +335,12 @@ impl Calls<'_> {
                 "does not apply to a read, which changes nothing",
             );
         }
+        if kind == PartType::Store && verb == Verb::Revert {
+            fields.refuse_ineffective(
+                policy::EJECT.name,
+                "does not apply to a `revert`, which only the leader serves",
+            );
+        }
         let policy = PolicyKeys::read(fields, self.scope);
         let is_cached = has_result && fields.get(CACHE.name).is_some();
         let mut call = Call {
