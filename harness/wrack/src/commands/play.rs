@@ -13,6 +13,7 @@ use wrack_scenario::Given;
 
 use super::{files, run};
 use crate::cli::Play;
+use crate::commands::work::with_progress;
 use crate::exit::{Exit, Failure};
 use crate::output::{browser, print};
 use crate::source::Source;
@@ -79,7 +80,9 @@ fn sandbox(designs: &Catalogue, source: Source, options: &Play) -> Result<(Game,
             "--variant all: a sandbox has one variant, and a slider to change it",
         ));
     };
-    let sandbox = Sandbox::new(case, designs.names(), seed).map_err(|why| refuse(&why))?;
+    let sandbox =
+        with_progress("preparing the sandbox", || Sandbox::new(case, designs.names(), seed));
+    let sandbox = sandbox.map_err(|why| refuse(&why))?;
     let identity =
         format!("{} {} {}", scenario.hash, case.variant.variant, scenario.whole_seed(seed));
     Ok((Game::Sandbox(Box::new(sandbox)), folder(&scenario.name, &identity)))

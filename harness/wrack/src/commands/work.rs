@@ -266,6 +266,24 @@ pub fn unless_interrupted<T>(result: Result<T, Failure>) -> Result<Option<T>, Fa
     }
 }
 
+/// Does something on this thread, and shows a line of progress meanwhile. Unlike [`Work`], it leaves signals alone.
+#[cfg(feature = "play")]
+pub fn with_progress<Done>(activity: &str, work: impl FnOnce() -> Done) -> Done {
+    use std::sync::mpsc::{self, RecvTimeoutError};
+
+    std::thread::scope(|scope| {
+        let (_working, has_ended) = mpsc::channel::<()>();
+        scope.spawn(move || {
+            let mut progress = Progress::new(Terms::default());
+            while has_ended.recv_timeout(NOTICED_WITHIN) == Err(RecvTimeoutError::Timeout) {
+                progress.show_task(activity, "this run");
+            }
+            progress.clear();
+        });
+        work()
+    })
+}
+
 /// Waits for one long task, such as a smoke test, without a line of progress.
 ///
 /// Errors: a signal has arrived.

@@ -11,6 +11,7 @@ use super::session::Game;
 use super::{folder, short_name};
 use crate::cli::{Play, Running, TimeKind};
 use crate::commands::system::{self, Placement};
+use crate::commands::work::with_progress;
 use crate::commands::{files, gameday};
 use crate::exit::Failure;
 use crate::output::{self, Kind};
@@ -58,7 +59,7 @@ pub fn generated(
     let path = files.join("day.toml");
     if !path.exists() {
         errln!("Searching for incidents. To get the same ones again, add --seed {seed}.");
-        let day = wrack_play::generate(scenario, designs, seed)
+        let day = with_progress("trying faults", || wrack_play::generate(scenario, designs, seed))
             .map_err(|why| Failure::input(format!("{}: {why}", scenario.path)))?;
         for (name, incident) in day.incidents {
             output::write(&files.join(name), Kind::New, incident)?;
@@ -111,7 +112,8 @@ fn open(designs: &Catalogue, source: &Source, options: &Play) -> Result<(Game, S
         folder(&playlist.name, &[&playlist.hash, system.unwrap_or_default()].concat())
     };
     let mode = if options.practice { Mode::Practice } else { Mode::Exercise };
-    let day = Day::new(playlist, designs, mode, Some(fit)).map_err(|why| refuse(&why))?;
+    let day = with_progress("preparing the day", || Day::new(playlist, designs, mode, Some(fit)));
+    let day = day.map_err(|why| refuse(&why))?;
     Ok((Game::Day(Box::new(day)), folder))
 }
 

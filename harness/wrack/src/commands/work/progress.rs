@@ -137,14 +137,17 @@ impl Progress {
         self.print(&parts.join(", "));
     }
 
-    /// Prints the line of an explanation if it is due: `explaining seed 3, 9 s so far, this rerun is 40% done (2 s left)`.
-    pub fn show_explanation(&mut self, seed: &Seed) {
+    /// Prints the line of one long task if it is due: `explaining seed 3, 9 s so far, this rerun is 40% done (2 s left)`.
+    pub fn show_task(&mut self, activity: &str, run_name: &str) {
         if self.is_due() {
-            let so_far =
-                format!("explaining seed {seed}, {} s so far", self.began.elapsed().as_secs());
-            let parts = Vec::from_iter([so_far].into_iter().chain(self.long_run("this rerun")));
+            let so_far = format!("{activity}, {} s so far", self.began.elapsed().as_secs());
+            let parts = Vec::from_iter([so_far].into_iter().chain(self.long_run(run_name)));
             self.print(&parts.join(", "));
         }
+    }
+
+    pub fn show_explanation(&mut self, seed: &Seed) {
+        self.show_task(&format!("explaining seed {seed}"), "this rerun");
     }
 
     /// Notes when a long run is first seen, so that the next line can estimate its end.
