@@ -17,7 +17,7 @@ mod start;
 pub(crate) mod tails;
 mod view;
 
-use wrack_architecture::{Architecture, PartId, Trigger};
+use wrack_architecture::{Architecture, Part, PartId, Store, Trigger};
 use wrack_history::Run;
 use wrack_history::function::{Access, Functions};
 use wrack_history::service_map::ServiceMap;
@@ -48,6 +48,26 @@ pub(crate) fn call_timeout_and_round_trip_ns(architecture: &Architecture) -> Opt
     let stores = architecture.stores().map(|(_, store)| store);
     let calling = stores.filter(|store| store.can_undo_effects() && store.entries.len() > 1);
     USUAL_NS.zip(calling.map(|store| store.round_trip_ns).max())
+}
+
+/// Whether nothing can change the data of an architecture once its run has settled.
+///
+/// Such a run has waited for all requests, events and outbox rows. Only jobs, and stores that repair their replicas or are
+/// still about to fail over or replicate, begin work later.
+pub(crate) fn comes_to_rest(scenario: &Scenario) -> bool {
+    let Some(architecture) = &scenario.architecture else { return false };
+    let is_at_rest = |store: &Store| {
+        let failover_ns = store.failover_after_ns().unwrap_or(0);
+        store.is_primary_replica()
+            && failover_ns.saturating_mul(2) <= scenario.phases.quiet_ns
+            && !(store.is_synchronous() && store.send_lag_ns() > 0)
+    };
+    let versions = architecture.versions.iter().map(|version| &version.part);
+    let services = architecture.parts.iter().chain(versions).filter_map(Part::service);
+    let mut endpoints = services.flat_map(|service| &service.endpoints);
+    endpoints.all(|endpoint| matches!(endpoint.trigger, Trigger::Request | Trigger::Event { .. }))
+        && architecture.stores().all(|(_, store)| is_at_rest(store))
+        && views(scenario).iter().any(View::needs_the_end)
 }
 
 /// Summarises the calls of a run for its result; `None` unless it is a run of an architecture.

@@ -17,6 +17,7 @@ mod keys;
 mod mixed;
 mod model;
 mod operated;
+mod overtime;
 mod pages;
 mod queues;
 mod restarts;

@@ -10,6 +10,7 @@ use wrack_sim::driver::Doubt;
 
 use super::bounds::{CLEAN_UPS, clean_up_ns, is_about_time, is_stated, recovery_ns};
 use super::{backoff_ns, client_timeout_ns, final_reads_ns, most_patient, repair_ns, timers};
+use crate::architecture;
 use crate::judge::{JudgedRecord, add_doubts, judge, promises};
 use crate::record::Record;
 use crate::request::{RunRequest, phases};
@@ -79,7 +80,11 @@ fn may_help(request: &RunRequest<'_>, record: &Record, judgements: &[Judgement])
     if !can_repeat || is_broken || !record.is_settled {
         return can_repeat && !is_broken && is_pending;
     }
+    let has_come_to_rest = architecture::comes_to_rest(request.scenario);
     failed.any(|Judgement { code, verdict, .. }| {
+        if has_come_to_rest && *verdict == Verdict::Invalid {
+            return false;
+        }
         let depends_on_the_end = match verdict {
             Verdict::Invalid => is_about_the_end(code),
             _ => request.scenario.final_reads && (is_about_the_end(code) || code == Code::Live),
