@@ -18,8 +18,10 @@ use crate::narrator::Timeline;
 use crate::narrator::cause::targets;
 use crate::resolve;
 
-/// A run with more messages takes so long that its reruns are worth cutting short.
+/// A run with more messages takes so long that its reruns need a budget.
 const LONG_MESSAGES: u64 = 300_000;
+/// The reruns of a run with more messages are worth cutting short.
+const CUT_SHORT_MESSAGES: u64 = 30_000;
 /// A rerun goes on for this long after the last event that it is to show.
 const AFTERMATH_NS: u64 = 2 * SECOND;
 /// Reruns at the same time hold at most this many operations together, unless one alone has more.
@@ -31,7 +33,8 @@ pub(crate) fn is_long(run: &Run) -> bool {
 
 /// When a rerun can stop that is to show everything up to a time; `None` if it may as well be whole.
 pub(crate) fn stop_after(run: &Run, ns: u64) -> Option<u64> {
-    Some(ns.saturating_add(AFTERMATH_NS)).filter(|ns| is_long(run) && *ns < run.phases.quiet_end_ns)
+    Some(ns.saturating_add(AFTERMATH_NS))
+        .filter(|ns| run.messages > CUT_SHORT_MESSAGES && *ns < run.phases.quiet_end_ns)
 }
 
 /// The time that reruns with other faults or settings may take.

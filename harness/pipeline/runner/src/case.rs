@@ -97,10 +97,14 @@ impl Case<'_> {
             && scenario.has_objectives()
             && scenario.slo_exemption(self.variant).is_none();
         let is_swept = matches!(purpose, Purpose::Sweep | Purpose::Comparison | Purpose::Search);
+        // An architecture keeps most facts anyway, and a missed SLO would need a second run for the rest.
+        let expects_charts = purpose == Purpose::Result
+            && scenario.architecture.is_some()
+            && scenario.has_objectives();
         let keeps_chart_data = matches!(purpose, Purpose::Result | Purpose::Gate | Purpose::Sweep)
             && self.is_cheap_to_repeat()
             && !self.design.is_service
-            && scenario.operations_expected() > MEASURED_OPERATIONS_MIN;
+            && (expects_charts || scenario.operations_expected() > MEASURED_OPERATIONS_MIN);
         let sampling = Sampling::over(phases(scenario).quiet_end_ns);
         let request = RunRequest {
             sampling: keeps_chart_data.then_some(&sampling),
