@@ -217,7 +217,7 @@ def works_without_scripts(browser, page):
     browser.open(page, scripts=False)
     for heading in sorted(HEADINGS):
         check(heading in browser.text("h2"), f"without scripts there is no panel {heading}")
-    for part in (".cause", ".diagram .violation", ".cluster .marked", ".command", ".overview .graph", ".sequence li", ".unscripted .graph"):
+    for part in (".cause", ".diagram .violation", ".cluster .marked", ".command", ".overview .graph", ".unscripted .graph"):
         check(browser.count(part), f"without scripts there is no {part}")
     check(browser.each("html", "e.scrollHeight")[0] <= HEIGHTS["of-run"], "without scripts the page is too long")
     check(not browser.count("button"), "without scripts there are buttons")
@@ -311,8 +311,8 @@ def selects(browser):
     check("partition" in browser.text(".selected") and "partition" in browser.text(".row.current"), "a click selects no fault")
     browser.click(".row.state")
     check(browser.count(".lanes .state .current") == 1, "the lanes do not follow the list")
-    browser.click(".sequence li:last-child")
-    check(browser.text(".selected") == read, "the last step does not select the read")
+    browser.click("[data-key='a']")
+    check(browser.text(".selected") == read, "the button for the anomaly does not select the read")
 
 
 def zooms(browser):

@@ -33,7 +33,6 @@ mod running;
 pub(crate) mod signals;
 mod source;
 mod stacks;
-mod story;
 pub(crate) mod sweep;
 pub(crate) mod timeline;
 mod waterfall;

@@ -216,7 +216,7 @@ fn measurements_have_charts_with_values() {
     for id in ["clocks", "replica-lag", "event-lag", "backlog", "budget-left", "burn"] {
         assert!(page.contains(&format!("id=\"{id}-numbers\"")), "{id}");
     }
-    for words in ["Sequence of events", "would have paged", "Clock offset", "3 messages omitted"] {
+    for words in ["would have paged", "Clock offset", "3 messages omitted"] {
         assert!(page.contains(words), "{words}");
     }
 }

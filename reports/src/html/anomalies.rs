@@ -10,7 +10,6 @@ use super::context::RunContext;
 use super::diagram;
 use super::panel::{Audience, Panel};
 use super::proof::Proof;
-use super::story::Steps;
 use crate::{cause, summary, text};
 
 /// Maximum number of anomalies with their operations.
@@ -38,7 +37,6 @@ struct Account<'a> {
     cause: Option<&'a CauseAccount>,
     diagram: diagram::Figure,
     proof: Proof<'a>,
-    steps: Option<Steps>,
 }
 
 pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
@@ -77,7 +75,6 @@ fn draw<'a>(context: &RunContext<'a>, number: usize, group: &[&'a Anomaly]) -> D
             cause: cause::of(run, anomaly).map(|cause| &cause.account),
             diagram: diagram::figure(context, anomaly),
             proof: Proof::of(context, anomaly, number),
-            steps: Steps::of(run, anomaly),
         }),
     }
 }

@@ -14,7 +14,6 @@ use wrack_history::sort::OrderBy;
 use super::charts::Charts;
 use super::context::RunContext;
 use super::panel::{Audience, Panel};
-use super::story::Steps;
 use crate::plot::band::FAULTS_MAX;
 use crate::plot::nodes;
 use crate::{summary, text};
@@ -32,7 +31,6 @@ struct Timeline<'a> {
     /// The index of the first client among the nodes.
     servers: usize,
     timed: bool,
-    steps: Option<Steps>,
     states: Charts<'a>,
     events: Vec<Event>,
     columns: String,
@@ -62,7 +60,6 @@ pub(crate) fn panel(context: &RunContext<'_>) -> Option<Panel> {
         nodes: run.nodes.iter().map(|name| text::label(name)).collect(),
         servers: run.nodes.len().saturating_sub(run.clients as usize),
         timed: context.timed,
-        steps: first.and_then(|first| Steps::of(run, first)),
         states: Charts { lead: "", charts: Vec::from_iter(nodes::chart(run, &context.canvas())) },
         events,
         columns: columns::packed(run),

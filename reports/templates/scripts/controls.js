@@ -18,23 +18,11 @@ const KEYS = {
   'a': timeline => timeline.first && timeline.zoomTo(timeline.first),
   '/': timeline => $('.controls input', timeline.root).focus(),
 };
-// The kinds of events that a step of the story can be.
-const KINDS_OF_STEP = {
-  'step-fault': ['fault'], 'step-node': ['state', 'fact'], 'step-client': ['operation'], 'step-effect': ['fact', 'message'],
-};
 
 function addControls(timeline) {
   addFilters(timeline);
   addKeys(timeline);
   addPointer(timeline);
-  for (const step of $$('.steps [data-ns]', timeline.root)) {
-    const kinds = KINDS_OF_STEP[step.className];
-    step.append(html('button', { type: 'button' }, ...step.childNodes));
-    step.addEventListener('click', () => {
-      timeline.goTo(Number(step.dataset.ns), kinds);
-      timeline.announce();
-    });
-  }
 }
 
 function addFilters(timeline) {

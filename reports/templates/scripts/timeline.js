@@ -26,7 +26,6 @@ class Timeline {
     this.match();
     if (this.first) this.showAnomaly(this.first);
     else this.draw();
-    $('.sequence > div', root)?.scrollTo(0, 1e6);
   }
 
   name(node) {
@@ -160,7 +159,6 @@ class Timeline {
     for (const drawing of $$('.minimap, .ruler, .lanes > svg', this.root)) {
       filled(drawing, { viewBox: `0 0 ${width} ${drawing.getAttribute('height')}` });
     }
-    for (const step of $$('.steps [data-ns]', this.root)) step.classList.toggle('current', Number(step.dataset.ns) === this.cursor);
     if (part('.lanes .current')) scrollWithin(part('.lanes'), part('.lanes .current'));
   }
 

@@ -117,7 +117,7 @@ pub fn others(run: &Run, facts: &[FactRecord]) -> Vec<Metric> {
         .into_iter()
         .filter_map(|(objective, observed)| {
             observed.measured(false).filter(|one| one.events > 0)?;
-            Some(Metric { name: objective.short_name().into(), observed: observed.to_string() })
+            Some(Metric { name: objective.short_name().into(), observed: observed.rounded() })
         })
         .collect()
 }

@@ -211,6 +211,14 @@ impl Observed {
         }
     }
 
+    /// The value in words, rounded as people read it where there is no limit.
+    pub(crate) fn rounded(&self) -> String {
+        match self {
+            Self::Share { .. } | Self::GoodTime { .. } => self.beside(Bound::AtLeast(1_000_000)),
+            _ => self.words(&duration::short),
+        }
+    }
+
     fn words(&self, time: &dyn Fn(u64) -> String) -> String {
         match self {
             Self::Share { whole: 0, .. }
@@ -248,7 +256,7 @@ impl Observed {
     }
 }
 
-/// To the microsecond, because a result has only this text of a metric without an objective.
+/// To the microsecond.
 impl std::fmt::Display for Observed {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&self.words(&|ns| duration::format(ns / MICROSECOND * MICROSECOND)))

@@ -73,11 +73,11 @@ fn check(kind: &Kind<'_>) {
     let after = |label| ran.out.lines().find_map(|line| line.strip_prefix(label)).expect(&said);
     let report = fs::read_to_string(folder.path().join(after("  report  "))).unwrap();
     assert!(crate::causes::cause_in(&ran.out).contains(kind.faults), "{said}");
+    assert!(ran.out.contains(", answered by "), "{said}");
     for (in_terminal, in_report, is_there) in [
         ("INVALID: ", ">Anomalies<", true),
         ("\n  cause: ", "<p class=\"cause\">", true),
-        ("\nstory\n", "Sequence of events", true),
-        (", answered by ", ", answered by ", true),
+        ("\nstory\n", "What happened", true),
         ("\nlast messages\n", "<td>message</td>", kind.has_messages),
         ("\nlast log lines\n", "<td>log</td>", kind.has_logs),
         ("\n  replay  wrack ", "wrack run ", true),
