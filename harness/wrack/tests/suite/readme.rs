@@ -22,7 +22,7 @@ pub const REAL_FAILURE: &str =
 const USUAL: &str = "```sh
 wrack run raft/leader-isolated --variant stale_local_read
 wrack list scenarios
-wrack run raft --seeds 0..5 --variant all
+wrack run raft --seeds 0..5 --variant all # exits 2
 wrack sweep optimistic-lock --seeds 0..100
 wrack sweep search/paxos --guided --seeds 0..100 --out search
 wrack shrink wrack-out/raft/leader-isolated/stale_local_read/0

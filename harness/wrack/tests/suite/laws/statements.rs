@@ -163,10 +163,12 @@ impl Witness {
     }
 }
 
-/// When the anomaly existed at the latest. One about the final state has the time of a write, which was lost or left alone later.
+/// When the anomaly existed at the latest. Some have the time at which they began: that of a write which was lost or left alone
+/// later, or the start of a period in which the system did not recover.
 fn seen_ns(anomaly: &Anomaly) -> u64 {
-    let is_about_final_state = ["LOST", "MISS", "ORPH"].contains(&anomaly.code.as_str());
-    anomaly.at_ns.filter(|_| !is_about_final_state).unwrap_or(u64::MAX)
+    let is_dated_by_its_start =
+        ["DRIFT", "LOST", "MISS", "ORPH", "RETRY", "SAGA"].contains(&anomaly.code.as_str());
+    anomaly.at_ns.filter(|_| !is_dated_by_its_start).unwrap_or(u64::MAX)
 }
 
 #[test]
