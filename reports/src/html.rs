@@ -64,6 +64,7 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
     };
     let open = [
         Some(banner::of_run(&context)),
+        baseline::panel(&context, baseline),
         open_timeline,
         objectives::panel(&context),
         Some(impact::panel(&context)),
@@ -71,7 +72,6 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
         Some(promises::panel(&context)),
     ];
     let folded = [
-        baseline::panel(&context, baseline),
         folded_timeline,
         anomalies::panel(&context),
         causes::panel(&context),

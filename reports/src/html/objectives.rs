@@ -62,7 +62,7 @@ impl<'a> Objectives<'a> {
                 table: curve.zip(slo.measured).map(|(curve, it)| table(curve, it.unit)),
             }
         }));
-        let has_curves = cards.iter().any(|card| card.table.is_some());
+        let has_curves = cards.iter().any(|card| card.chart.is_some() && card.table.is_some());
         (!cards.is_empty()).then_some(Self { cards, has_curves })
     }
 }
