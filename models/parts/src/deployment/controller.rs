@@ -372,7 +372,8 @@ impl Pod {
         }
         let replica = look.deployment.replica(self.node);
         let Service { lifecycle, start_ns, .. } = look.service(self.node);
-        let left_ns = replica.starts_ns.get().saturating_sub(look.now_ns);
+        let restarts_ns = replica.rebooted_ns.get().map_or(0, |ns| ns.saturating_add(*start_ns));
+        let left_ns = replica.starts_ns.get().max(restarts_ns).saturating_sub(look.now_ns);
         let is_late = left_ns > 0
             && lifecycle.start_ns_max.is_some_and(|ns| start_ns.saturating_sub(left_ns) >= ns);
         let probe = lifecycle.liveness.as_ref();

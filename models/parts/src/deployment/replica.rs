@@ -24,6 +24,8 @@ pub(super) struct ReplicaState {
     pub version: Cell<Option<usize>>,
     /// From when it does work of its own. A spare replica is a process that nobody calls, and that does none.
     pub starts_ns: Cell<u64>,
+    /// When its process last restarted, whether a fault or the platform had stopped it.
+    pub rebooted_ns: Cell<Option<u64>>,
     /// Callers know it from the first time until the second one.
     joins_ns: Cell<u64>,
     leaves_ns: Cell<u64>,
@@ -53,6 +55,7 @@ impl ReplicaState {
         Self {
             version: Cell::new(None),
             starts_ns: Cell::new(starts_ns),
+            rebooted_ns: Cell::new(None),
             joins_ns: Cell::new(starts_ns),
             leaves_ns: Cell::new(NEVER),
             events_end_ns: Cell::new(NEVER),
@@ -152,6 +155,7 @@ impl Deployment {
     pub(crate) fn reboot(&self, node: NodeId) {
         let replica = self.replica(node);
         replica.has_live_host.set(false);
+        replica.rebooted_ns.set(Some(self.true_ns.get()));
         replica.reset_probes();
         if !replica.is_signalled.take() || !self.is_added(node) {
             return;
