@@ -9,6 +9,7 @@ use wrack_store::sweep::{PLAN, Stored};
 
 use super::replay::in_full;
 use super::rerun::Rerun;
+use super::work::with_progress;
 use crate::cli::{self, ExportKind, OnAgain};
 use crate::exit::{Exit, Failure};
 use crate::memory;
@@ -21,17 +22,22 @@ pub fn export(designs: &Catalogue, options: &cli::Export) -> Result<Exit, Failur
         return Err(Failure::usage("a trace for Perfetto is binary: add --out run.pftrace"));
     }
     memory::guard("export")?;
-    let run = || results::read(&options.result);
-    let traced = |run| with_trace(run, &options.result, designs);
-    let bytes = match options.kind {
-        ExportKind::Markdown => return markdown(options),
-        ExportKind::Openmetrics => wrack_reports::openmetrics(&run()?).into_bytes(),
-        ExportKind::Otlp => wrack_reports::otlp(&traced(run()?)).into_bytes(),
-        ExportKind::Grafana => wrack_reports::grafana(&run()?).into_bytes(),
-        ExportKind::Openslo => openslo(&run()?, designs)?.into_bytes(),
-        ExportKind::Csv => wrack_reports::csv(&run()?),
-        ExportKind::Perfetto => wrack_reports::perfetto(&traced(run()?)),
-    };
+    if options.kind == ExportKind::Markdown {
+        return markdown(options);
+    }
+    let mut run = with_progress("reading the result", || results::read(&options.result))?;
+    if matches!(options.kind, ExportKind::Otlp | ExportKind::Perfetto) {
+        run = with_trace(run, &options.result, designs);
+    }
+    let bytes = with_progress("exporting", || match options.kind {
+        ExportKind::Markdown => unreachable!("it has files of its own"),
+        ExportKind::Openmetrics => Ok(wrack_reports::openmetrics(&run).into_bytes()),
+        ExportKind::Otlp => Ok(wrack_reports::otlp(&run).into_bytes()),
+        ExportKind::Grafana => Ok(wrack_reports::grafana(&run).into_bytes()),
+        ExportKind::Openslo => openslo(&run, designs).map(String::into_bytes),
+        ExportKind::Csv => Ok(wrack_reports::csv(&run)),
+        ExportKind::Perfetto => Ok(wrack_reports::perfetto(&run)),
+    })?;
     match &options.out {
         Some(path) => output::write(path, Kind::Export, bytes)?,
         None => print_with(|to| to.write_all(&bytes))?,

@@ -15,6 +15,7 @@ use wrack_sim::TraceLevel;
 
 use super::rerun::{self, Rerun};
 use super::system::{again, debug, snapshots, started, stored, visit};
+use super::work::with_progress;
 use super::{files, with_engine};
 use crate::cli;
 use crate::exit::{Exit, Failure};
@@ -52,7 +53,7 @@ pub fn replay(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Failur
     if options.causes {
         show_causes(&find_causes(case, &run, options.verbose)?)?;
     } else {
-        run.picture = picture::draw(case, &run);
+        run.picture = with_progress("explaining the run", || picture::draw(case, &run));
         show(&run, options, &[])?;
     }
     Ok(Exit::AsExpected)
@@ -95,7 +96,7 @@ fn replay_result(designs: &Catalogue, options: &cli::Replay) -> Result<Exit, Fai
         results::write(&mut result, results::folder_at(&options.path))?;
         return Ok(Exit::AsExpected);
     }
-    run.picture = picture::draw(case, &run);
+    run.picture = with_progress("explaining the run", || picture::draw(case, &run));
     let notes = match same {
         true => vec![],
         false => vec![
@@ -168,7 +169,8 @@ fn judge_again(designs: &Catalogue, result: &Run, options: &cli::Replay) -> Resu
 
 /// Runs a scenario, and keeps its trace as text and all facts.
 pub fn in_full(designs: &Catalogue, scenario: &Scenario, variant: &Expectation, seed: u64) -> Run {
-    Case { scenario, design: designs.of(scenario), variant }.traced(seed, TraceLevel::Texts)
+    let case = Case { scenario, design: designs.of(scenario), variant };
+    with_progress("repeating the run", || case.traced(seed, TraceLevel::Texts))
 }
 
 fn show(run: &Run, options: &cli::Replay, notes: &[String]) -> Result<(), Failure> {

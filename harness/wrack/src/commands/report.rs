@@ -5,6 +5,7 @@ use std::path::Path;
 use wrack_reports::Stylesheet;
 use wrack_store::sweep::{PLAN, Stored};
 
+use super::work::with_progress;
 use crate::exit::{Exit, Failure};
 use crate::memory;
 use crate::output;
@@ -29,7 +30,7 @@ pub fn report(folder: &Path, baseline: Option<&Path>, out: Option<&Path>) -> Res
         let baseline = baseline.map(Stored::read).transpose()?;
         sweeps::write_report(&Stored::read(folder)?, baseline.as_ref(), &path)?;
     } else {
-        write_result(folder, baseline, &path)?;
+        with_progress("writing the report", || write_result(folder, baseline, &path))?;
     }
     output::announce(&path).map(|()| Exit::AsExpected)
 }

@@ -8,6 +8,7 @@ mod running;
 pub mod signal;
 
 use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
@@ -267,10 +268,7 @@ pub fn unless_interrupted<T>(result: Result<T, Failure>) -> Result<Option<T>, Fa
 }
 
 /// Does something on this thread, and shows a line of progress meanwhile. Unlike [`Work`], it leaves signals alone.
-#[cfg(feature = "play")]
 pub fn with_progress<Done>(activity: &str, work: impl FnOnce() -> Done) -> Done {
-    use std::sync::mpsc::{self, RecvTimeoutError};
-
     std::thread::scope(|scope| {
         let (_working, has_ended) = mpsc::channel::<()>();
         scope.spawn(move || {

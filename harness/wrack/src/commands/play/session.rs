@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use wrack_play::{Day, DayRecord, Mode, Postmortem, Request, Role, Sandbox, SandboxRecord};
 
 use crate::commands::files;
+use crate::commands::work::with_progress;
 use crate::exit::Failure;
 use crate::output::{self, Kind};
 
@@ -69,7 +70,9 @@ impl Session {
             session.restore(&path)?;
             errln!("Continuing the session in {}. To start again, add --fresh.", path.display());
         } else if let Game::Day(day) = &mut session.game {
-            for (number, flaw) in day.check().map_err(Failure::input)? {
+            for (number, flaw) in
+                with_progress("checking the steps", || day.check()).map_err(Failure::input)?
+            {
                 errln!("warning: in step {number}, {flaw}");
             }
         }
@@ -166,11 +169,14 @@ impl Session {
                 Err("a token is damaged".into())
             }
             (Game::Sandbox(sandbox), Record::Sandbox(record)) => {
-                sandbox.restore(record).map(|()| Vec::new())
+                with_progress("repeating the moves", || sandbox.restore(record))
+                    .map(|()| Vec::new())
             }
             (Game::Day(day), Record::Day(record)) => {
                 let asked = day.mode();
-                day.restore(record).inspect(|_| match day.mode() {
+                with_progress("repeating the moves", || day.restore(record)).inspect(|_| match day
+                    .mode()
+                {
                     mode if mode == asked => {}
                     Mode::Practice => {
                         errln!("note: this session began in practice mode, and stays in it")

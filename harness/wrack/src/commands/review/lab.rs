@@ -90,8 +90,10 @@ impl Runs {
         let factor = COST_FACTORS[usize::from(self.depth == Depth::Fixes)];
         let seconds = self.work.spent().cpu_seconds * experiments as f64 * factor;
         if seconds > ANNOUNCED_SECONDS && !self.has_budget && self.shard.is_none() {
+            let saving =
+                if self.depth == Depth::Fixes { ", and --no-fixes saves most of it" } else { "" };
             self.work.tell(&format!(
-                "this review has {}, and may take about {} of CPU time; --cpu-limit sets a budget, and --no-fixes saves most of it\n",
+                "this review has {}, and may take about {} of CPU time; --cpu-limit sets a budget{saving}\n",
                 counted(experiments as u64, "experiments"),
                 short_duration((seconds as u64).next_multiple_of(60) * 1_000_000_000)
             ));
