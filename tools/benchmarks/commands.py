@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from performance import Rows, print_table, program
+from play import ask
 
 
 @dataclass(frozen=True)
@@ -31,18 +32,43 @@ SIZES = {
     "keys": replace(SMALL, keys=10 * SMALL.keys),
 }
 RESULT = "lost/lost/reference/0"
-# The later commands read the result of the third.
+# Later commands read what earlier ones have written.
 COMMANDS = {
     "`run`, passing": "run calm.toml --keep none",
     "`run`, missed SLO": "run missed.toml",
     "`run`, anomaly": "run lost.toml --out lost",
     "`report`": f"report {RESULT}",
     "`export`": f"export csv {RESULT}",
+    "`check`": f"check {RESULT}/history.jsonl --model register",
+    "`new`": "new draft --manifests manifests.yaml",
     "`shrink`": f"shrink {RESULT}",
+    "`keep`": "keep wrack-shrunk/lost-reference.toml --max-runs 20",
     "`sweep`": "sweep missed.toml --seeds 0..3 --jobs 1",
     "`gate`": "gate missed.toml --seeds 0..3 --jobs 1",
-    "`review`": "review calm.toml",
+    "`review`": "review calm.toml --no-fixes",
+    "`gameday run`": "gameday run day.toml",
+    "`play`, the start": "play missed.toml",
+    "`play`, the start and a move": "play missed.toml --fresh",
 }
+DAY = """title = "t"
+objective = "o"
+step = [{ scenario = "missed.toml", question = "q", answer = "a" }]
+"""
+DEPLOYMENT = """---
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: NAME }
+spec:
+  replicas: 2
+  template:
+    metadata: { labels: { app: NAME } }
+    spec: { containers: [{ name: NAME, image: NAME }] }
+---
+apiVersion: v1
+kind: Service
+metadata: { name: NAME }
+spec: { type: LoadBalancer, selector: { app: NAME }, ports: [{ port: 80 }] }
+"""
 
 
 def write_scenarios(folder: Path, size: Size) -> None:
@@ -54,15 +80,18 @@ phases = {{ faults = "{size.seconds}s", quiet = "5s" }}
 [service.web]
 replicas = 2
 timeout = "1s"
-endpoint.get.calls = [{{ read = "db" }}, {", ".join(map(repr, names))}]
-endpoint.put.calls = [{{ write = "db" }}]
+endpoint.read.calls = [{{ read = "db" }}, {", ".join(map(repr, names))}]
+endpoint.write.calls = [{{ write = "db" }}]
 [store.db]
 replicas = 1
 lag = "300ms"
 failover_after = "1s"
 {backends}"""
     crash = '[[fault]]\nkind = "crash"\ntarget = "db-1"\nat = "3s"\nfor = "4s"\n'
-    promise = 'endpoint.put.promises.no-lost-writes = ["db"]\n[store.db]'
+    promise = 'endpoint.write.promises.no-lost-writes = ["db"]\n[store.db]'
+    manifests = (DEPLOYMENT.replace("NAME", name) for name in names)
+    (folder / "manifests.yaml").write_text("".join(manifests))
+    (folder / "day.toml").write_text(DAY)
     (folder / "calm.toml").write_text(calm)
     (folder / "lost.toml").write_text(calm.replace("[store.db]", promise) + crash)
     (folder / "missed.toml").write_text(
@@ -73,11 +102,19 @@ failover_after = "1s"
 def measure(wrack: str, command: str, folder: Path) -> str:
     """The CPU time and the memory of a command; a dash if the build cannot do it."""
     quiet = subprocess.DEVNULL
+    is_server = command.startswith("play")
+    output = subprocess.PIPE if is_server else quiet
     words = [wrack, *shlex.split(command)]
-    process = subprocess.Popen(words, cwd=folder, stdout=quiet, stderr=quiet)
+    process = subprocess.Popen(words, cwd=folder, stdout=output, stderr=quiet, text=True)
+    if process.stdout is not None:
+        url = process.stdout.readline().split()[-1]
+        ask(url, {"type": "look"})
+        if "--fresh" in command:
+            ask(url, {"type": "act", "move": "restart", "node": "web-1"})
+        process.terminate()
     _, status, usage = os.wait4(process.pid, 0)
     process.returncode = os.waitstatus_to_exitcode(status)
-    if process.returncode not in (0, 1):
+    if process.returncode not in (0, 1) and not is_server:
         return "-"
     return f"{usage.ru_utime + usage.ru_stime:.2f} s, {usage.ru_maxrss // 1000} MB"
 

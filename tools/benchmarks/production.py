@@ -72,6 +72,7 @@ def write_scenarios() -> None:
         "ten-minutes": text.replace('"40s"', '"580s"'),
         "day": day.replace('"40s"', '"24h"').replace("99%", "99.999%"),
         "shop": SHOP.read_text().replace("600/s", "6000/s").replace("= 16", "= 160"),
+        "hour": SHOP.read_text() + '\n[phases]\nfaults = "1h"\n',
         "tiny": TINY,
     }
     for name, content in files.items():
@@ -94,6 +95,8 @@ def comparisons(wrack: str, earlier: str) -> Rows:
     yield row("one minute, simulated and checked", ours, other)
     yield against_earlier("the same with its cause and report", "run production.toml")
     yield against_earlier("the same as a sweep of one seed", "sweep production.toml --seeds 0..1")
+    shop = "run architectures/shop --keep none"
+    yield against_earlier("the shop, simulated and checked", shop)
     for design in DESIGNS:
         search = f"sweep search/{design} --variant reference --seeds 0..300 --jobs 1"
         yield against_earlier(f"300 seeds of `search/{design}`", search)
@@ -106,6 +109,7 @@ def sizes(wrack: str) -> Rows:
         ("ten minutes at 5,000 requests a second", "ten-minutes"),
         ("a day at 50 requests a second", "day"),
         ("the shop at 6,000 requests a second", "shop"),
+        ("an hour of the shop", "hour"),
     ]:
         yield [name, *measure(f"{wrack} run {file}.toml --keep all --out out").cells()]
 
