@@ -2,13 +2,14 @@
 //!
 //! Replicas report a change several times, and a failover can take it back. The ledger has each change once, and only if it lasts.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use wrack_architecture::{Architecture, DataId, Shape};
 use wrack_history::action::own_role;
 use wrack_history::fact::{ChangeKind, Changed, Reported, is_exclusive};
 use wrack_history::sort::OrderBy;
-use wrack_history::{Fact, FactRecord, SmolStr, Value};
+use wrack_history::{Fact, FactRecord, History, Operation, SmolStr, Value};
 
 use crate::record::Observed;
 
@@ -43,13 +44,35 @@ impl Balance<'_, '_> {
     }
 }
 
+/// Finds requests by their ids. Behind a backlog, the time of a change says nothing about where its request is in the history.
+pub(super) struct Requests<'a> {
+    history: &'a History,
+    by_id: OnceCell<Vec<(u64, &'a Operation)>>,
+}
+
+impl<'a> Requests<'a> {
+    pub fn new(history: &'a History) -> Self {
+        Self { history, by_id: OnceCell::new() }
+    }
+
+    pub fn get(&self, id: u64) -> Option<&'a Operation> {
+        let by_id = self.by_id.get_or_init(|| {
+            let mut all = Vec::from_iter(self.history.operations.iter().map(|one| (one.id, one)));
+            all.order_by(|(id, _)| *id);
+            all
+        });
+        Some(by_id[by_id.binary_search_by_key(&id, |(id, _)| *id).ok()?].1)
+    }
+}
+
 /// Identifies a change that several replicas report. It includes the value, because one commit can change a row twice.
 type Identity = (u64, u64, ChangeKind, Value);
 
 impl<'a> Ledger<'a> {
     pub fn of(architecture: &Architecture, data: DataId, observed: &Observed<'a>) -> Self {
         let part = architecture.part(data.part);
-        let reader = Reader { architecture, data, name: architecture.data_name(data), observed };
+        let requests = Requests::new(observed.history);
+        let reader = Reader { architecture, data, name: architecture.data_name(data), requests };
         let mut entries = Vec::<Entry<'a>>::new();
         let mut known = BTreeMap::<Identity, usize>::new();
         let mut logs = vec![BTreeSet::new(); part.nodes.len()];
@@ -117,21 +140,21 @@ struct Reader<'r> {
     architecture: &'r Architecture,
     data: DataId,
     name: SmolStr,
-    observed: &'r Observed<'r>,
+    requests: Requests<'r>,
 }
 
 impl Reader<'_> {
-    fn changes(&self, &FactRecord { ns, ref fact, .. }: &FactRecord) -> Vec<Changed> {
+    fn changes(&self, FactRecord { fact, .. }: &FactRecord) -> Vec<Changed> {
         let store = self.architecture.part(self.data.part).store();
         match fact {
             Fact::Changed(change) if change.data == self.name => vec![Changed::clone(change)],
             Fact::Effect { operation, key, position, .. } if store.is_none_or(|it| it.is_plain) => {
-                Vec::from_iter(self.plain(*operation, key, *position, ns))
+                Vec::from_iter(self.plain(*operation, key, *position))
             }
             Fact::Delivered { key, updates, .. } => {
                 let position = |origin, sequence| u64::from(origin) << 32 | sequence;
                 let changes = updates.iter().filter_map(|update| {
-                    self.plain(update.operation, key, position(update.origin, update.sequence), ns)
+                    self.plain(update.operation, key, position(update.origin, update.sequence))
                 });
                 changes.collect()
             }
@@ -139,10 +162,10 @@ impl Reader<'_> {
         }
     }
 
-    fn plain(&self, operation: u64, row_key: &str, position: u64, ns: u64) -> Option<Changed> {
+    fn plain(&self, operation: u64, row_key: &str, position: u64) -> Option<Changed> {
         let table = self.architecture.table(self.data);
         let key = table.request_key(row_key)?.into();
-        let request = self.observed.history.operation_near(operation, ns)?;
+        let request = self.requests.get(operation)?;
         let amount = match table.shape {
             Shape::Counter => {
                 self.architecture.endpoint(&request.function)?.change_of(self.data)?.amount

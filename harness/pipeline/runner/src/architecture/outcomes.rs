@@ -24,7 +24,7 @@ use wrack_history::fact::ChangeKind;
 use wrack_history::service_map::EndpointOutcomes;
 use wrack_history::{Anomaly, Conflict, Fact, FactRecord, Judgement, Operation, Run};
 
-use super::ledger::{Entry, Ledger};
+use super::ledger::{Entry, Ledger, Requests};
 use super::view::View;
 use crate::record::Observed;
 
@@ -32,6 +32,7 @@ use crate::record::Observed;
 struct Audit<'v, 'a> {
     view: &'v View<'v>,
     observed: &'v Observed<'a>,
+    by_id: Requests<'a>,
     judgement: Judgement,
     violations: u64,
 }
@@ -46,7 +47,8 @@ pub(super) fn judge(view: &View<'_>, observed: &Observed<'_>) -> Judgement {
 
 /// Adds what the ledgers show to the judgement of a promise.
 pub(super) fn extend(view: &View<'_>, observed: &Observed<'_>, judgement: Judgement) -> Judgement {
-    let mut audit = Audit { view, observed, judgement, violations: 0 };
+    let by_id = Requests::new(observed.history);
+    let mut audit = Audit { view, observed, by_id, judgement, violations: 0 };
     match Code::of(view.code) {
         Code::Lupd => updates::overwritten(&mut audit),
         Code::Lost if view.is_about_outcome() => updates::lost_additions(&mut audit),
@@ -77,7 +79,7 @@ impl<'v, 'a> Audit<'v, 'a> {
 
     /// The request that has made a change. The run of a job has none.
     fn request(&self, entry: &Entry<'_>) -> Option<&'a Operation> {
-        self.observed.history.operation_near(entry.change.operation, entry.record.ns)
+        self.by_id.get(entry.change.operation)
     }
 
     /// Records a violation. `requests` starts with the request that counts for it.
