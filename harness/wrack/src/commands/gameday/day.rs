@@ -24,7 +24,7 @@ use super::systems::{Placed, place, place_remedies};
 use super::{JSON, remedies, write_html, write_step_pages};
 use crate::cli::{self, Format, GamedayPage};
 use crate::commands::system::{Placement, flags};
-use crate::commands::work::{Terms, Work, unless_interrupted};
+use crate::commands::work::{Terms, Work, unless_interrupted, with_progress};
 use crate::commands::{files, with_engine};
 use crate::exit::{Exit, Failure, outcome, shortfalls};
 use crate::output::{self, Kind, print};
@@ -54,7 +54,9 @@ pub fn run(designs: &Catalogue, run: &cli::GamedayRun) -> Result<Exit, Failure> 
     }
     day.run_checks(&playlist)?;
     day.run_steps(&playlist)?;
-    write_step_pages(&page.out, &playlist, &day.day, &day.runs)?;
+    with_progress("writing the pages", || {
+        write_step_pages(&page.out, &playlist, &day.day, &day.runs)
+    })?;
     day.finish()
 }
 
@@ -203,10 +205,14 @@ impl DayRun<'_> {
             let mut remedy_runs =
                 self.run_remedies(step, index, example_run.seed, stop.is_some())?;
             self.remedies.write(&step.remedies, index, &mut remedy_runs, &self.page.out)?;
-            let mut exported = export_step(step, index, example_run, &remedy_runs, self.designs);
-            if exported.evidence.is_some() {
-                exported.actions = try_actions(step, self.designs, exported.run.seed);
-            }
+            let exported = with_progress("preparing the step's pages", || {
+                let mut exported =
+                    export_step(step, index, example_run, &remedy_runs, self.designs);
+                if exported.evidence.is_some() {
+                    exported.actions = try_actions(step, self.designs, exported.run.seed);
+                }
+                exported
+            });
             self.runs.push(exported);
             if let Some(because) = stop {
                 self.stop(index + 1, because)?;
