@@ -64,7 +64,7 @@ pub(crate) fn group(run: &Run, baseline: Option<&Run>, prefix: &str) -> Group {
     };
     let open = [
         Some(banner::of_run(&context)),
-        baseline::panel(&context, baseline),
+        baseline::panel(&context, baseline).map(Panel::folded),
         open_timeline,
         objectives::panel(&context),
         Some(impact::panel(&context)),
