@@ -42,7 +42,10 @@ fn list_shows_the_catalogue() {
     check(&["list", "workloads"], 0, "append-set");
     check(&["list", "models"], 0, "cas-register");
     check(&["list", "metrics"], 0, "availability");
-    check(&["list", "scenarios"], 0, "scenarios/raft/leader-isolated.toml");
+    // The repository has scenarios for designs that the build of the quick tests leaves out.
+    if cfg!(feature = "library-designs") {
+        check(&["list", "scenarios"], 0, "scenarios/raft/leader-isolated.toml");
+    }
     for engine in ["sim", "turmoil", "madsim", "tokio"] {
         check(&["list", "engines"], 0, engine);
     }
