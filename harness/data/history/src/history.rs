@@ -83,11 +83,6 @@ impl History {
         self.search(id, self.operations.len().min(id.try_into().unwrap_or(usize::MAX)))
     }
 
-    /// The operation with this id, which is quick to find if it began around this time.
-    pub fn operation_near(&self, id: u64, ns: u64) -> Option<&Operation> {
-        self.search(id, self.operations.partition_point(|operation| operation.invoke.ns < ns))
-    }
-
     /// Begins at a position, and goes further both ways with each round.
     fn search(&self, id: u64, middle: usize) -> Option<&Operation> {
         let (mut before, mut after) = self.operations.split_at(middle);
