@@ -79,12 +79,8 @@ impl History {
 
     /// The operation with this id.
     pub fn operation(&self, id: u64) -> Option<&Operation> {
-        // Ids rise roughly with time.
-        self.search(id, self.operations.len().min(id.try_into().unwrap_or(usize::MAX)))
-    }
-
-    /// Begins at a position, and goes further both ways with each round.
-    fn search(&self, id: u64, middle: usize) -> Option<&Operation> {
+        // Ids rise roughly with time, so the search begins at that position, and goes further both ways with each round.
+        let middle = self.operations.len().min(id.try_into().unwrap_or(usize::MAX));
         let (mut before, mut after) = self.operations.split_at(middle);
         let mut count = 16;
         while !before.is_empty() || !after.is_empty() {
