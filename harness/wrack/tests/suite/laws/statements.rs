@@ -163,8 +163,8 @@ impl Witness {
     }
 }
 
-/// When the anomaly existed at the latest. Some have the time at which they began: that of a write which was lost or left alone
-/// later, or the start of a period in which the system did not recover.
+/// The latest time at which a blamed step can have happened. Some anomalies are dated by their start, such as a write that was
+/// lost later or a period without recovery, so their time sets no limit.
 fn seen_ns(anomaly: &Anomaly) -> u64 {
     let is_dated_by_its_start =
         ["DRIFT", "LOST", "MISS", "ORPH", "RETRY", "SAGA"].contains(&anomaly.code.as_str());
